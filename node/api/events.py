@@ -24,7 +24,7 @@ from node.api.served import Served
 from node.api.trades import listed_trade
 from node.clients.reading_rights import Right, Rights
 from node.inspection.view import View
-from node.outbound.deliveries import ANSWER, COPY
+from node.outbound.due import ANSWER, COPY
 from node.store.store import each
 
 ANSWER_EVENT, TRADE_EVENT = "answer", "trade"

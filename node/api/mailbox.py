@@ -16,7 +16,7 @@ from node.clients.client import Client
 from node.clients.parsing import Parser
 from node.clients.refusals import DirectReply
 from node.inspection.view import View
-from node.outbound.deliveries import ANSWER
+from node.outbound.due import ANSWER
 from node.store.store import Store, each
 
 

@@ -52,12 +52,14 @@ class Records:
             self._let_go()
         return record
 
-    def change(self, changes: Mapping[str, Canonical | None]) -> dict[str, str | None]:
-        """Records as they are from now on, None for those that are gone.
+    def change(
+        self, changes: Mapping[str, Canonical | None], texts: Mapping[str, str | None] | None = None
+    ) -> Mapping[str, str | None]:
+        """Records as they are from now on, None for those that are gone. texts: `texts_of` them, if known.
 
         Gives those that sides attest as they are stored. Lists change again and again before they are.
         """
-        texts = texts_of(changes)
+        texts = texts_of(changes) if texts is None else texts
         self._changed.update(changes)
         self._texts.update(texts)
         return texts

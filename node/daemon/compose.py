@@ -225,7 +225,7 @@ def _inbound(  # noqa: PLR0917 - what `serve` has made
         deliveries,
         changed=changed,
         accepts=accepts,
-        own=handlers.submissions.own,
+        own=handlers.submissions.deciding.own,
         beside=ReadingBeside(workers.reader, parser, deliveries),
     )
 

@@ -24,6 +24,7 @@ from adapters.crash_report import place_of
 from adapters.link import Arrival, LargeFile, Oversized
 from adapters.mapping.mapping import Read
 from canonical.problems import Problem, Rule, shortened
+from node.base.in_step import Steps, in_step
 from node.clients.client import Client
 from node.clients.parsing import (
     FromCustodian,
@@ -136,7 +137,7 @@ class Inbound:
         """Keep a message that a link's own engine has refused, with its answer: another may correct it."""
         digest, now = hashlib.sha256(raw).hexdigest(), time.time_ns() // 1000
         arrival = StoredArrival(0, client, digest, raw)
-        items = await asyncio.to_thread(self._items, arrival) if client in self._clients else []
+        [items] = await asyncio.to_thread(in_step, [self._items(arrival)]) if client in self._clients else [[]]
 
         def job(connection: sqlite3.Connection) -> None:
             cursor = connection.execute(
@@ -258,16 +259,15 @@ class Inbound:
         self, batch: list[StoredArrival], beside: Sequence[list[Item] | None]
     ) -> list[tuple[StoredArrival, list[Item]]]:
         """What messages say. beside: what is read already."""
-        return [
-            (raw, self._items(raw) if items is None else items)
-            for raw, items in zip(batch, beside, strict=True)
-        ]
+        unread = (raw for raw, items in zip(batch, beside, strict=True) if items is None)
+        here = iter(in_step(map(self._items, unread)))
+        return [(raw, next(here) if items is None else items) for raw, items in zip(batch, beside, strict=True)]
 
-    def _items(self, raw: StoredArrival) -> list[Item]:
+    def _items(self, raw: StoredArrival) -> Steps[list[Item]]:
         """What a message says. A fault of this node in reading it does not hold up the others."""
         client = self._clients[raw.client]
         try:
-            return self._parser().items(client, raw.digest, raw.raw)
+            return (yield from self._parser().steps(client, raw.digest, raw.raw))
         except Exception as error:  # noqa: BLE001 whatever it is, one client's bytes must not stop all clients
             # Its text is left out: it may quote the message.
             where = place_of(error)

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from adapters.errors import YakujoError
+from node.base.in_step import Steps, in_step
 from node.base.worker_process import work
 from node.clients.client import Client
 from node.clients.parsing import Item, UnresolvedMessage, current_parser
@@ -70,16 +71,16 @@ class Reader:
             self._clients = {}
             with suppress(YakujoError, OSError):  # a client's files have changed since the node has read them
                 self._clients, _ = asked.served.made(self._register.now, self._setup.provider_bic)
-        return [self._items(sent) for sent in asked.sent]
+        return in_step(map(self._items, asked.sent))
 
     def close(self) -> None:
         """Let go of the store."""
         self._connection.close()
 
-    def _items(self, sent: Arrived) -> list[Item] | None:
+    def _items(self, sent: Arrived) -> Steps[list[Item] | None]:
         with suppress(Exception):  # the node comes to the same, and tells of it
             if sent.client in self._clients:
-                found = self._parser().items(self._clients[sent.client], sent.digest, sent.raw)
+                found = yield from self._parser().steps(self._clients[sent.client], sent.digest, sent.raw)
                 # What is wrong with these is worked out where it is asked for, and does not travel.
                 return None if any(isinstance(one, UnresolvedMessage) for one in found) else found
         return None

@@ -11,6 +11,7 @@ from adapters.errors import YakujoError
 from node.base.few_lines import FewLines
 from node.base.worker_process import work
 from node.contracts.attestation import AttestationInvalidError
+from node.contracts.deciding import Opened
 from node.contracts.records import Records
 from node.contracts.results import Results
 from node.contracts.submissions import Submissions
@@ -21,6 +22,7 @@ from node.keys.node_keys import NodeKeys
 from node.ledger.entry import EntryKind
 from node.network.network_file import Network
 from node.outbound.deliveries import Deliveries
+from node.outbound.due import Due
 from node.register.ledger_time import machine_clock, on_the_clock
 from node.register.register import Register
 from node.register.stored import learn_acts
@@ -73,12 +75,8 @@ class Judge:
             if not self._knows_clients:
                 self._records.forget()
                 return None
-            rows: dict[int, Sequence[tuple[str, tuple[object, ...]]]] = {}
             try:
-                for one in lot.entries:
-                    before = len(written)
-                    self._take(one)
-                    rows[one.position] = written[before:]
+                rows = self._rows(lot.entries, written)
                 before = len(written)
                 self._submissions.finish(self._connection)
             except LeftToWriterError:
@@ -108,19 +106,54 @@ class Judge:
             self._deliveries.serve(clients)
             self._knows_clients = True
 
-    def _take(self, one: SealedAt) -> None:
-        """Do as node.replica.application does."""
-        secret, where = self._secrets[one.entry.key_id], (one.sp, one.position)
+    def _rows(self, entries: Sequence[SealedAt], written: list[Statement]) -> dict[int, list[Statement]]:
+        """Do as node.replica.application does, but each step for all entries: see node.contracts.deciding.
+
+        written: by the connection, as it goes on.
+        """
+        plaintexts = {one.position: self._plaintext(one) for one in entries}
+        opened = [
+            self._opened(one, plaintext)
+            for one in entries
+            if one.entry.kind is not EntryKind.ATTESTATION and (plaintext := plaintexts[one.position]) is not None
+        ]
+        decided = zip(opened, self._submissions.deciding.decide(self._connection, opened), strict=True)
+        rows, answers = dict[int, list[Statement]](), dict[int, list[Due]]()
+        with self._deliveries.gathering() as due:
+            for one in entries:
+                before, plaintext = len(written), plaintexts[one.position]
+                if plaintext is not None and one.entry.kind is EntryKind.ATTESTATION:
+                    self._attested(one, plaintext)
+                elif plaintext is not None:
+                    self._submissions.keep(self._connection, *next(decided))
+                rows[one.position], answers[one.position] = written[before:], due.copy()
+                due.clear()
+        for position, own in answers.items():
+            before = len(written)
+            for answer in own:
+                answer.queue(self._connection)
+            rows[position] += written[before:]
+        return rows
+
+    def _plaintext(self, one: SealedAt) -> bytes | None:
+        """None where it cannot be opened."""
         try:
-            plaintext = open_sealed(one.entry, secret, one.sp)
-            if one.entry.kind is EntryKind.ATTESTATION:
-                self._results.attested(self._connection, *where, plaintext, secret)
-                return
-            contract = self._versions.at(one.position)
-            assert contract is not None, "the writer has seen to it"
-            at = on_the_clock(one.time, self._register.genesis.time_zone)
-            self._submissions.take(self._connection, *where, at, plaintext, secret, contract=contract)
-        except (AttestationInvalidError, SealingError) as error:
+            return open_sealed(one.entry, self._secrets[one.entry.key_id], one.sp)
+        except SealingError as error:
+            self._lines.warning("entry passed over", position=one.position, sp=one.sp, reason=str(error))
+            return None
+
+    def _opened(self, one: SealedAt, plaintext: bytes) -> Opened:
+        contract = self._versions.at(one.position)
+        assert contract is not None, "the writer has seen to it"
+        at = on_the_clock(one.time, self._register.genesis.time_zone)
+        return Opened(one.sp, one.position, at, plaintext, self._secrets[one.entry.key_id], contract)
+
+    def _attested(self, one: SealedAt, plaintext: bytes) -> None:
+        secret = self._secrets[one.entry.key_id]
+        try:
+            self._results.attested(self._connection, one.sp, one.position, plaintext, secret)
+        except AttestationInvalidError as error:
             self._lines.warning("entry passed over", position=one.position, sp=one.sp, reason=str(error))
 
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from adapters.link import Delivery
 from node.clients.client import Client
-from node.outbound.deliveries import REFUSAL
+from node.outbound.due import REFUSAL
 from node.store.store import each
 
 QUIET_SECONDS = 0.5  # after the last answer, so that those that come together go out together

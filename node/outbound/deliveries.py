@@ -3,12 +3,10 @@
 import datetime
 import json
 import sqlite3
-import time
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from functools import partial
 from typing import TypeAlias
-
-import structlog
 
 from canonical.answer import Answer, AnswerStatus, Finality
 from canonical.base import Canonical
@@ -25,6 +23,7 @@ from node.clients.staff import staff_name
 from node.clients.trust_bank import with_own_references
 from node.history.by_reference import has_same_sides
 from node.outbound.after_consent import before_consent
+from node.outbound.due import ANSWER, COPY, REFUSAL, Due
 from node.outbound.earlier_messages import (
     Waited,
     differing,
@@ -36,16 +35,12 @@ from node.outbound.earlier_messages import (
 )
 from node.outbound.open_funds import tells_funds_together, with_open_funds
 from node.outbound.own_fields import at_own_fields
-from node.outbound.silent_backups import held_back_at, hold_back, let_go, spoke_through
+from node.outbound.silent_backups import hold_back, let_go, spoke_through
 from node.outbound.third_party import answer_to_own, copy_for_third_party
 from node.store.store import each
 
-log = structlog.get_logger(__name__)
-
 Recorded: TypeAlias = Callable[[sqlite3.Connection, str], Canonical | None]
 """What the matching has recorded under a key, in the store or not yet."""
-
-ANSWER, REFUSAL, COPY = "result", "refusal", "copy"
 
 
 class Deliveries:
@@ -65,6 +60,7 @@ class Deliveries:
         self._recorded: Recorded = lambda *_: None
         self._by_institution: dict[str, list[Client]] = {}
         self._removed: dict[str, Client] = {}
+        self._gathered: list[Due] | None = None
         self.serve(clients)
 
     def serve(self, clients: Mapping[str, Client]) -> None:
@@ -78,6 +74,15 @@ class Deliveries:
         for client in clients.values():
             self._by_institution.setdefault(client.institution.lei, []).append(client)
         self.served = Served(tuple(clients.values()), tuple(self._removed.values()))
+
+    @contextmanager
+    def gathering(self) -> Iterator[list[Due]]:
+        """Queue nothing meanwhile. Gives what is due, in order, for the caller to queue."""
+        self._gathered = []
+        try:
+            yield self._gathered
+        finally:
+            self._gathered = None
 
     def serves(self, lei: str) -> bool:
         """Whether a client here speaks for this institution."""
@@ -144,7 +149,7 @@ class Deliveries:
         queue = partial(
             self._queue_unless_heard, connection, lei, waited=waited, is_lost=day >= self._first_day
         )
-        heard = queue(answer, again, ())
+        heard = queue(answer, again, {})
         for own in before_consent(connection, answer):
             queue(own, None, heard)
 
@@ -154,16 +159,16 @@ class Deliveries:
         lei: str,
         answer: Answer,
         again: Answer | None,
-        known: Collection[str],
+        known: Mapping[str, Due],
         *,
         waited: Waited,
         is_lost: bool,
-    ) -> set[str]:
-        """As `queue_answer`; gives the clients whose format has said it. known: who has heard it already.
+    ) -> dict[str, Due]:
+        """As `queue_answer`; gives what is due by it, by client. known: the same of an earlier call.
 
         is_lost: whether all hear it where nobody knows any more who has sent what it answers.
         """
-        heard = set[str]()
+        heard = dict[str, Due]()
         answer = with_funds(connection, lei, answer)
         again = with_funds(connection, lei, again) if again is not None else None
         source = answer.to[0].raw
@@ -172,25 +177,24 @@ class Deliveries:
         clients = (*self._by_institution.get(lei, ()), *removed)
         is_lost = is_lost and not any(client.name in origins for client in clients)
         for client in clients:
-            if client.name in known:
+            if client.name in known and known[client.name].written:
                 continue
             if (row := origins.get(client.name)) is not None:
                 told = again if again is not None and client.hears_again else answer
                 told = answer_to_own(connection, client, told, self._network)
                 told = at_own_fields(connection, client, row[0], told)
-                if self.queue_written(connection, client, row[0], told, json.loads(row[1])):
-                    heard.add(client.name)
+                heard[client.name] = self.queue_written(connection, client, row[0], told, json.loads(row[1]))
                 if client.tells_differences:
                     own = answer_to_own(connection, client, answer, self._network)
                     self._queue_differing(connection, client, own, waited)
                 continue
             if rights_of(client).hears is not None or client in removed:
                 continue  # it hears of its own words alone, and by copies
-            said = self._queue_without_origin(connection, client, answer, own=True) if is_lost else None
+            said = _carried(connection, answer, self._sp, own=True) if is_lost else None
             if said is None and client.settings.backup and self.speaks_here(connection, lei):
-                said = self._queue_without_origin(connection, client, answer, own=False)
-            if said:
-                heard.add(client.name)
+                said = _carried(connection, answer, self._sp, own=False)
+            if said is not None and (found := client.foreign_echo(said, _cancelled(connection, said))):
+                heard[client.name] = self.queue_written(connection, client, found[0], answer, found[1])
         return heard
 
     def _queue_alleged(self, connection: sqlite3.Connection, lei: str, answer: Answer) -> None:
@@ -215,24 +219,6 @@ class Deliveries:
         """Have an institution that has turned to this SP hear what its backups kept of a day secret's."""
         let_go(connection, self._backups(lei), key_id)
 
-    def _queue_without_origin(
-        self, connection: sqlite3.Connection, client: Client, answer: Answer, *, own: bool
-    ) -> bool | None:
-        """Queue an answer to what this store has no raw message of, in this client's format.
-
-        own: to what this SP has carried, else to what another has. None where it has not; else whether the
-        format has said it.
-        """
-        row = connection.execute(
-            "SELECT submission FROM said WHERE source = ? AND (sp = ?) = ? AND fault IS NULL LIMIT 1",
-            (answer.to[0].raw, self._sp, own),
-        ).fetchone()
-        if row is None:
-            return None
-        submission = SUBMISSION.validate_json(row[0])
-        told = client.foreign_echo(submission, _cancelled(connection, submission))
-        return told is not None and self.queue_written(connection, client, told[0], answer, told[1])
-
     def queue_written(
         self,
         connection: sqlite3.Connection,
@@ -240,8 +226,8 @@ class Deliveries:
         mapping: str,
         answer: Answer,
         echo: Mapping[str, str],
-    ) -> bool:
-        """Queue `answer` in the words that the mapping gives for it; whether it gives any."""
+    ) -> Due:
+        """Queue `answer` in the words that the mapping gives for it, if it gives any."""
         if (
             answer.status is AnswerStatus.FUNDS_MISMATCHED
             and rights_of(client).hears is None
@@ -356,39 +342,18 @@ class Deliveries:
         write: Callable[[], list[bytes]],
         *,
         is_silent: bool = False,
-    ) -> bool:
-        """Queue what `write` gives; whether there is anything to be said.
-
-        is_silent: it is only kept: see node.outbound.silent_backups.
-
-        What the client's format cannot say must neither stop the node, which would meet it again at each
-        start, nor be forgotten: it is kept for a person, and `status` tells of it.
-        """
-        now = time.time_ns() // 1000
-        try:
-            written = write()
-        except ValueError as error:
-            # The reason may quote the message, so it stays in the store.
-            log.error("an answer cannot be written", client=client.name, id=name, kind=about[0])  # noqa: TRY400 - as said
-            connection.execute(
-                "INSERT INTO unwritten VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING",
-                (f"{name}-{client.name}", client.name, about[0], about[3], str(error)[:500], now),
-            )
-            return True
-        is_of_ledger = about[0] == COPY or about[1]
-        told = now if is_of_ledger and self._is_replaying() else None
-        told = held_back_at(now) if is_silent else told
-        for number, raw in enumerate(written):
-            connection.execute(
-                "INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued, delivered)"
-                " VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING",
-                (f"{name}-{number}-{client.name}", client.name, *about, raw, now, told),
-            )
-        return bool(written)
+    ) -> Due:
+        """Queue what `write` gives: see Due."""
+        due = Due(client.name, name, about, write, is_silent, self._is_replaying())
+        if self._gathered is None:
+            due.queue(connection)
+        else:
+            self._gathered.append(due)
+        return due
 
 
 def _was_told(connection: sqlite3.Connection, custodian: Client, reference: str) -> bool:
-    """Whether a custodian was given an instruction here. The names are those of `_queue`."""
+    """Whether a custodian was given an instruction here. The names are those of Due.queue."""
     name = f"{reference}-0-{custodian.name}"
     return bool(each(connection, "SELECT 1 FROM delivery WHERE id = ?", name))
 
@@ -397,6 +362,13 @@ def _origins(connection: sqlite3.Connection, source: str) -> dict[str, tuple[str
     """Mapping and echo of a source, for each client that has sent it here."""
     rows = each(connection, "SELECT client, mapping, echo FROM submission WHERE source = ?", source)
     return {client: (mapping, echo) for client, mapping, echo in rows}
+
+
+def _carried(connection: sqlite3.Connection, answer: Answer, sp: str, *, own: bool) -> Submission | None:
+    """What is answered, where this store has no raw message of it. own: carried by `sp`, else by another."""
+    query = "SELECT submission FROM said WHERE source = ? AND (sp = ?) = ? AND fault IS NULL LIMIT 1"
+    row = connection.execute(query, (answer.to[0].raw, sp, own)).fetchone()
+    return SUBMISSION.validate_json(row[0]) if row is not None else None
 
 
 def _cancelled(connection: sqlite3.Connection, submission: Submission) -> Submission | None:

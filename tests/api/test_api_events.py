@@ -18,7 +18,7 @@ from node.api import events
 from node.api.events import Following
 from node.api.questions import Questions
 from node.clients.reading_rights import Right, Rights
-from node.outbound.deliveries import COPY
+from node.outbound.due import COPY
 
 HEARTBEAT = {"event": "heartbeat"}
 INSTITUTIONS = {"one": "A", "colleague": "A", "two": "B"}

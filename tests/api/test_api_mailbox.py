@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from api_queue import Queue, opened
 
-from node.outbound.deliveries import COPY
+from node.outbound.due import COPY
 
 
 @pytest.fixture

@@ -13,7 +13,7 @@ from founding import network
 from adapters.link import Delivery
 from node.api.mailbox import NodeMailbox
 from node.api.questions import Questions
-from node.outbound.deliveries import ANSWER
+from node.outbound.due import ANSWER
 from node.outbound.sending import queue_again
 from node.setup.settings import ExternalLedger, NodeSettings
 from node.store.alarms import raise_alarm

@@ -13,9 +13,9 @@ from functools import partial
 from typing import Any, TypeVar
 
 from node.clients.client import Client
-from node.clients.parsing import Parser
 from node.contracts import attesting, results, submissions
 from node.contracts.attesting import Attesting
+from node.contracts.deciding import Deciding
 from node.contracts.records import Records
 from node.contracts.results import Results
 from node.contracts.submissions import Submissions
@@ -35,17 +35,18 @@ Result = TypeVar("Result")
 # Of each class or module the functions that are timed, and the step that each is part of.
 TIMED: tuple[tuple[Any, dict[str, str]], ...] = (
     (Client, {"decode": "decode", "read": "mapping", "answer": "rendering"}),
-    (Parser, {"items": "canonical_bytes"}),
-    (Inbound, {"_keep": "outbox"}),
+    (Inbound, {"_read": "canonical_bytes", "_keep": "outbox"}),
     (Outbox, {"next_entries": "block_sign", "_sealed": "seal"}),
     (Flights, {"under_way": "block_sign", "another": "block_sign"}),
     (Replica, {"_apply": "archive", "_checked": "block_verify", "_state": "state_digest"}),
     (replica, {"entry_leaf": "tree", "append": "tree", "root": "tree"}),
     (EntryApplier, {"apply_block": "open"}),
-    (Submissions, {"take": "open", "_admitted": "validate", "_decide": "contract"}),
+    (Submissions, {"take": "open", "_keep_decided": "contract"}),
+    (Deciding, {"decide": "state_store", "_read": "validate", "_fault": "validate"}),
+    (Deciding, {"_entry": "contract", "_decision": "contract", "_decided": "attest"}),
     (submissions, {"_store_references": "state_store", "_store_outcome": "state_store"}),
     (Records, {"get": "state_store", "change": "state_store", "write": "state_store"}),
-    (results, {"decision_digest": "attest", "_results": "release"}),
+    (results, {"_results": "release"}),
     (attesting, {"attestation": "attest"}),
     (Attesting, {"attest": "attest"}),
     (Results, {"decided": "attest", "_queue_answers": "release"}),
