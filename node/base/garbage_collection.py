@@ -10,15 +10,16 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 THRESHOLDS = (20_000, 20, 100)  # objects, then collections of the younger generation
+WITHOUT_TASKS = (300_000, 20, 100)  # for a process that only calculates: more than all that it holds ready
 
 
 @contextmanager
-def rare_collections() -> Iterator[None]:
+def rare_collections(thresholds: tuple[int, int, int] = THRESHOLDS) -> Iterator[None]:
     """Collect rarely meanwhile, and never walk through what is there already."""
     before = gc.get_threshold()
     gc.collect()
     gc.freeze()
-    gc.set_threshold(*THRESHOLDS)
+    gc.set_threshold(*thresholds)
     try:
         yield
     finally:

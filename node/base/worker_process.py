@@ -19,7 +19,7 @@ from typing import Any, BinaryIO, Final, Protocol
 
 import structlog
 
-from node.base.garbage_collection import rare_collections
+from node.base.garbage_collection import WITHOUT_TASKS, rare_collections
 from node.base.logs import configure_logging, take_over_errors
 
 AGAIN_SECONDS_MIN, AGAIN_SECONDS_MAX = 0.1, 10.0
@@ -151,7 +151,7 @@ def work(make: Callable[[Any], Callable[[Any], object]]) -> None:
     for pipe in (sys.stdin, answers):
         _widen(pipe.fileno())
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # what is logged is no answer
-    with rare_collections(), suppress(EOFError, BrokenPipeError):
+    with rare_collections(WITHOUT_TASKS), suppress(EOFError, BrokenPipeError):
         answer = make(_heard(sys.stdin.buffer))
         while True:
             left = memoryview(_framed(answer(_heard(sys.stdin.buffer))))

@@ -9,19 +9,21 @@ import hashlib
 import json
 import re
 import sqlite3
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Sequence
 from enum import StrEnum
 from typing import Any
 
 from node.store.store import each
 
-_OF_SOURCE = """
-    SELECT source, submission.client, mapping, echo, origin FROM submission LEFT JOIN raw ON raw.id = raw
-    WHERE source = ? AND fate = 'under way'
+_OF_SOURCES = """
+    SELECT source, submission.client, mapping, echo, origin
+    FROM json_each(?) CROSS JOIN submission LEFT JOIN raw ON raw.id = raw
+    WHERE source = value AND fate = 'under way'
 """
 _PARTS = """
-    SELECT source, submission.client, mapping, origin FROM submission LEFT JOIN raw ON raw.id = raw
-    WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = ?
+    SELECT value, source, submission.client, mapping, origin
+    FROM json_each(?) CROSS JOIN submission LEFT JOIN raw ON raw.id = raw
+    WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = +value
 """
 # An arrival whose bytes are lost is kept without any: what follows from it still belongs together.
 NOTHING = hashlib.sha256(b"").hexdigest()
@@ -174,8 +176,8 @@ def belong(
 
 def landed(connection: sqlite3.Connection, rows: Collection[int]) -> None:
     """What these rows of the outbox said is on the ledger: they are taken out of it."""
-    query = "DELETE FROM outbox WHERE id = ? RETURNING kind, body"
-    said = [one for row in rows for one in each(connection, query, row)]
+    query = "DELETE FROM outbox WHERE id IN (SELECT value FROM json_each(?)) RETURNING kind, body"
+    said = each(connection, query, json.dumps(list(rows)))
     connection.executemany(
         "UPDATE submission SET fate = 'ordered' WHERE source = ?",
         [(source_of(body),) for kind, body in said if kind == "submission"],
@@ -187,11 +189,13 @@ def source_of(submission: bytes) -> str:
     return submission.rpartition(b'"source":"')[2].partition(b'"')[0].decode()
 
 
-def known_of(connection: sqlite3.Connection, raw: int) -> frozenset[str]:
-    """The sources of an arrival that were dealt with; none of one that is read for the first time."""
-    return frozenset(
-        source for (source,) in each(connection, "SELECT source FROM submission WHERE raw = ?", raw)
-    )
+def known_of(connection: sqlite3.Connection, raws: Sequence[int]) -> dict[int, set[str]]:
+    """The sources of some arrivals that were dealt with; nothing of one that is read for the first time."""
+    query = "SELECT raw, source FROM submission WHERE raw IN (SELECT value FROM json_each(?))"
+    found: dict[int, set[str]] = {}
+    for raw, source in each(connection, query, json.dumps(raws)):
+        found.setdefault(raw, set()).add(source)
+    return found
 
 
 def read_lost_again(connection: sqlite3.Connection) -> None:
@@ -221,19 +225,19 @@ def origins_of(
 ) -> bytes | None:
     """Who has sent these submissions, in canonical bytes; None where no client has.
 
+    That is each client with what its answers repeat, and the messages that have become these.
     in_short: without what answers repeat of single parts.
     """
-    told = [row for one in submissions for row in _told(connection, source_of(one), in_short=in_short)]
-    return json.dumps(told, ensure_ascii=False, separators=(",", ":")).encode() if told else None
-
-
-def _told(connection: sqlite3.Connection, source: str, *, in_short: bool) -> Iterator[tuple[Any, ...]]:
-    """Each client with what its answers repeat, and with the messages that have become this one."""
-    for _, client, mapping, echo, origin in each(connection, _OF_SOURCE, source):
-        own = {name: value for name, value in json.loads(echo).items() if name != WHOLE}
-        yield source, client, mapping, {n: v for n, v in own.items() if not in_short or "/" not in n}, origin
-    for part, client, mapping, origin in each(connection, _PARTS, source):
-        yield part, client, mapping, {WHOLE: source}, origin
+    told: dict[str, list[tuple[Any, ...]]] = {source_of(one): [] for one in submissions}
+    sources = json.dumps(list(told))
+    for source, client, mapping, echo, origin in each(connection, _OF_SOURCES, sources):
+        repeated = json.loads(echo).items()
+        own = {name: text for name, text in repeated if name != WHOLE and not (in_short and "/" in name)}
+        told[source].append((source, client, mapping, own, origin))
+    for source, part, client, mapping, origin in each(connection, _PARTS, sources):
+        told[source].append((part, client, mapping, {WHOLE: source}, origin))
+    rows = [row for own in told.values() for row in own]
+    return json.dumps(rows, ensure_ascii=False, separators=(",", ":")).encode() if rows else None
 
 
 def keep_origins(connection: sqlite3.Connection, origins: bytes, at: int) -> None:

@@ -49,7 +49,7 @@ from node.inbound.steps.rewrites import Sent, meaning
 from node.outbound.deliveries import Deliveries
 from node.publishing.outbox import OwnSubmissions, queue_submission
 from node.settlement.answers import take_answer
-from node.store.store import Store, each
+from node.store.store import OneStatement, Store, each
 
 BATCH_MAX = 64
 BATCH_BYTES_MAX = 250_000
@@ -66,6 +66,14 @@ _NO_ROOM = Problem(
     field="message",
     rule=Rule.UNAVAILABLE,
     text="the service provider has no room now: send it again later, or through another service provider",
+)
+
+_ARRIVED = (
+    "INSERT INTO raw (client, origin, received, digest, bytes, state)"
+    " VALUES (?, ?, ?, ?, ?, 'stored') ON CONFLICT (client, origin) DO UPDATE"
+    " SET digest = excluded.digest, bytes = excluded.bytes, state = 'stored'"
+    # Its bytes were lost: what of it is on the ledger is not said again.
+    " WHERE raw.state = 'ordered' AND raw.digest = ? AND excluded.digest <> ?"
 )
 
 log = structlog.get_logger(__name__)
@@ -119,18 +127,7 @@ class Inbound:
         digest = hashlib.sha256(arrival.raw).hexdigest()
         now = time.time_ns() // 1000
         values = (arrival.client, arrival.origin or f"{now}:{digest}", now, digest, arrival.raw)
-
-        def job(connection: sqlite3.Connection) -> None:
-            connection.execute(
-                "INSERT INTO raw (client, origin, received, digest, bytes, state)"
-                " VALUES (?, ?, ?, ?, ?, 'stored') ON CONFLICT (client, origin) DO UPDATE"
-                " SET digest = excluded.digest, bytes = excluded.bytes, state = 'stored'"
-                # Its bytes were lost: what of it is on the ledger is not said again.
-                " WHERE raw.state = 'ordered' AND raw.digest = ? AND excluded.digest <> ?",
-                (*values, NOTHING, NOTHING),
-            )
-
-        await self._store.write(job)
+        await self._store.write(OneStatement(_ARRIVED, (*values, NOTHING, NOTHING)))
         self._arrived.set()
 
     async def refused_by_engine(self, client: str, raw: bytes, reject: bytes) -> None:
@@ -276,19 +273,21 @@ class Inbound:
 
     def _keep(self, connection: sqlite3.Connection, read: list[tuple[StoredArrival, list[Item]]]) -> None:
         with closing(self._gathering):
-            unknown = {raw.id: _unknown_in(connection, raw, items) for raw, items in read}
+            known = known_of(connection, [raw.id for raw, _ in read])
+            unknown = {raw.id: _unknown_in(items, known.get(raw.id, ())) for raw, items in read}
             for raw, items in read:
                 new = unknown[raw.id]
                 states = {self._keep_item(connection, raw, number, item) for number, item in new}
                 if len(new) < len(items):
                     states.add("ordered")  # as it was before a part of it was lost
-                held = HELD if is_held(connection, raw.id) else ANSWERED
-                state = "ordered" if "ordered" in states else held
+                state = "ordered" if "ordered" in states else HELD if is_held(connection, raw.id) else ANSWERED
                 connection.execute("UPDATE raw SET state = ? WHERE id = ?", (state, raw.id))
             for raw, _ in read:
                 arrived = [PartOutcome(raw.id, number, item) for number, item in unknown[raw.id]]
                 told = list(self._gathering.review(connection, self._clients[raw.client], arrived))
-                self._keep_taken(connection, raw, told)
+                if told:
+                    self._keep_taken(connection, raw, told)
+            release(connection, ANSWERED)
 
     def _keep_item(self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: Item) -> str:
         """Store one item; the state it gives its raw message."""
@@ -408,11 +407,8 @@ class Inbound:
         return state if taken else HELD
 
 
-def _unknown_in(
-    connection: sqlite3.Connection, raw: StoredArrival, items: list[Item]
-) -> list[tuple[int, Item]]:
+def _unknown_in(items: list[Item], known: Collection[str]) -> list[tuple[int, Item]]:
     """What an arrival says, by number, without what was dealt with before its store was damaged."""
-    known = known_of(connection, raw.id)
     return [(number, item) for number, item in enumerate(items) if not known or _source(item) not in known]
 
 

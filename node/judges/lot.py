@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from node.clients.served import ServedSettings
-from node.judges.recording import Statement
+from node.judges.recording import Statement, table_of
 from node.ledger.entry import SealedEntry
 from node.rules.document import RulesDocument
 from node.sealing.sealing import DaySecret
@@ -84,6 +84,6 @@ FORGET: Final = Lot((), 0, (), {}, None)
 
 
 def store_rows(connection: sqlite3.Connection, rows: Sequence[Statement]) -> None:
-    """Write what a judge has written on its own connection."""
-    for query, same in groupby(rows, key=itemgetter(0)):
+    """Write what a judge has written on its own connection, table by table: each has its rows in order."""
+    for query, same in groupby(sorted(rows, key=lambda row: table_of(row[0])), key=itemgetter(0)):
         connection.executemany(query, [values for _, values in same])

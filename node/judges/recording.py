@@ -13,6 +13,7 @@ import re
 import sqlite3
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple, TypeAlias
 
@@ -38,6 +39,7 @@ _IN_STORE: Final = {ONE_RECORD: ONE_RECORD.replace("FROM ", "FROM store.")}
 """Who asks this holds ready itself what the store may lack."""
 _LATE: Final = 1 << 40  # rows of a lot come after those of the store
 _WRITES: Final = re.compile(r"\s*(INSERT(?: OR \w+)? INTO|UPDATE|DELETE FROM) (\w+)\b(.*)", re.DOTALL)
+_READS: Final = re.compile(r"\b(?:FROM|JOIN) (\w+)")
 _OF_POSITION: Final = re.compile(
     r"(?:SELECT [^()]* FROM (\w+)|UPDATE (\w+) SET [^()]*) WHERE position = \?[^()]*"
 )
@@ -164,7 +166,17 @@ class _Query(NamedTuple):
     reads: str = ""
 
 
+@cache
+def table_of(query: str) -> str:
+    """The table that a kept query writes to. It reads no other, so tables can be written in any order."""
+    found = _WRITES.match(query)
+    assert found is not None, "only what writes is kept"
+    return found[2]
+
+
 def _writing(verb: str, table: str, rest: str) -> _Query:
+    if set(_READS.findall(rest)) - {table}:
+        raise LeftToWriterError(f"{verb} {table}, by what another table says")
     is_list = (verb, table) == ("DELETE FROM", "state")  # of all that the state has, lists alone end
     if table in _WRITTEN_ALONE or is_list:
         return _Query(writes=True)

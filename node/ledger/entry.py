@@ -95,6 +95,10 @@ class SealedEntry:
     box: bytes
     kind: EntryKind = EntryKind.SEALED
 
+    def __reduce__(self) -> tuple[object, ...]:
+        """How it travels to a judge: a frozen dataclass with slots would take four times as long."""
+        return SealedEntry, (self.suite, self.key_id, self.entry_id, self.box, self.kind)
+
 
 @dataclass(frozen=True, slots=True)
 class CheckpointEntry:

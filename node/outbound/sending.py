@@ -11,7 +11,7 @@ import asyncio
 import sqlite3
 import time
 from collections import defaultdict
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import closing, suppress
 from functools import partial
 
@@ -28,6 +28,8 @@ from node.store.store import Store, each
 
 BATCH_MAX = 64
 PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 0.1, 5.0
+
+_SendLot = Callable[[Sequence[Delivery], Callable[[], None]], Awaitable[None]]
 
 log = structlog.get_logger(__name__)
 
@@ -71,6 +73,7 @@ class Outbound:
     async def _serve(self, client: str) -> None:
         link, pause = self._links[client], PAUSE_SECONDS_MIN
         collects = link.collects if isinstance(link, CollectingLink) else None
+        send_lot = link.send_lot if isinstance(link, LotLink) else partial(_one_by_one, link)
         while True:
             self._more[client].clear()
             batch, again = self._next(client, collects)
@@ -80,7 +83,7 @@ class Outbound:
                         await self._more[client].wait()
                 continue
             async with self._tasks.unbroken[client]:
-                sent = await self._send(link, batch, is_news=pause == PAUSE_SECONDS_MIN)
+                sent = await self._send(send_lot, batch, is_news=pause == PAUSE_SECONDS_MIN)
             pause = PAUSE_SECONDS_MIN if sent else min(2 * pause, PAUSE_SECONDS_MAX)
             if sent < len(batch):
                 await asyncio.sleep(pause)
@@ -99,7 +102,7 @@ class Outbound:
         look = partial(collected, client=self._clients[client], seconds=seconds, now=time.time())
         return self._store.read(look)
 
-    async def _send(self, link: Link, batch: list[Outgoing], *, is_news: bool) -> int:
+    async def _send(self, send_lot: _SendLot, batch: list[Outgoing], *, is_news: bool) -> int:
         """Send in order, as far as the client can be reached; how many went out, marked as delivered.
 
         is_news: whether to log what is in the way.
@@ -111,12 +114,7 @@ class Outbound:
             sent.append((time.time_ns() // 1000, next(waiting)))
 
         try:
-            if isinstance(link, LotLink):
-                await link.send_lot([going.delivery for going in batch], taken)
-            else:
-                for going in batch:
-                    await link.send(going.delivery)
-                    taken()
+            await send_lot([going.delivery for going in batch], taken)
         except ClientAwayError as error:
             if is_news or sent:
                 log.info(
@@ -129,6 +127,13 @@ class Outbound:
             if sent:
                 await asyncio.shield(self._store.write(partial(_mark, sent=sent)))
         return len(sent)
+
+
+async def _one_by_one(link: Link, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:
+    """As LotLink.send_lot, for a link that has nothing of the kind."""
+    for delivery in lot:
+        await link.send(delivery)
+        taken()
 
 
 def _queued(connection: sqlite3.Connection, client: str) -> list[Outgoing]:

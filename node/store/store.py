@@ -15,7 +15,7 @@ from collections.abc import Callable
 from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 from queue import SimpleQueue
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 import structlog
 
@@ -37,6 +37,7 @@ from node.store.turn import Turn
 __all__ = [
     "STORE_FILE",
     "Job",
+    "OneStatement",
     "Result",
     "Store",
     "StoreDamagedError",
@@ -63,6 +64,17 @@ JOBS_PER_COMMIT_MAX = 256
 READERS_SECONDS = 0.1  # that a log which is to be emptied waits for them: whoever writes waits meanwhile
 
 log = structlog.get_logger(__name__)
+
+
+class OneStatement(NamedTuple):
+    """A job that is no more than this. SQLite itself takes back a statement that fails."""
+
+    query: str
+    values: tuple[object, ...]
+
+    def __call__(self, connection: sqlite3.Connection) -> None:
+        """Run it."""
+        connection.execute(self.query, self.values)
 
 
 class Store:
@@ -225,10 +237,11 @@ class Store:
         """Run a job, and take back what it wrote where it fails.
 
         Under a savepoint SQLite copies every page before it changes it. The first job, often the only one,
-        needs none: all that the transaction holds is its own.
+        needs none: all that the transaction holds is its own. Nor does one statement.
         """
         assert self._connection is not None
-        if not is_first:
+        is_saved = not is_first and not isinstance(job, OneStatement)
+        if is_saved:
             self._connection.execute("SAVEPOINT job")
         try:
             result = job(self._connection)
@@ -240,11 +253,11 @@ class Store:
             if is_first:
                 self._connection.execute("ROLLBACK")
                 self._connection.execute("BEGIN IMMEDIATE")
-            else:
+            elif is_saved:
                 self._connection.execute("ROLLBACK TO job")
                 self._connection.execute("RELEASE job")
             return future, None, told
-        if not is_first:
+        if is_saved:
             self._connection.execute("RELEASE job")
         return future, result, None
 

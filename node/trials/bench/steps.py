@@ -58,6 +58,7 @@ TIMED: tuple[tuple[Any, dict[str, str]], ...] = (
 # Jobs of the store that are not among the functions above, by the module that they come from.
 JOBS = {
     "node.inbound.intake": "raw_store",
+    "node.store.store": "raw_store",
     "node.outbound.sending": "delivery",
     "node.publishing.flights": "block_sign",
 }
