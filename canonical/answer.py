@@ -299,8 +299,8 @@ def _is_taking_back(result: Result, said: tuple[Source, ...]) -> bool:
 
 def _references(sources: Iterable[Source], role: Role) -> tuple[Reference, ...]:
     """Those that the other side's messages go by, its answers last: many have no reference of their own."""
-    theirs = sorted((source for source in sources if source.author is not role), key=_is_answer)
-    return tuple(dict.fromkeys(source.reference for source in theirs))
+    theirs = sorted([source for source in sources if source.author is not role], key=_is_answer)
+    return tuple({source.reference: None for source in theirs})
 
 
 def _is_answer(source: Source) -> bool:
@@ -346,6 +346,10 @@ def _alleged(result: Result, alleged: Allegement) -> Answer:
 
 def _fund_answer(fund: FundState, role: Role, result: Result, calculated: list[str]) -> FundAnswer:
     """calculated: what the rules make of it, in words."""
+    own = fund.broker_reference if role is Role.BROKER else fund.investor_reference
+    theirs = _references(fund.sources, role)
+    if not (fund.differences or fund.unaffirmed or fund.awaits or calculated):  # as most are
+        return FundAnswer(account=fund.account, reference=own, status=fund.status, theirs=theirs)
     differences = explained(fund.differences, result.diagnosis, fund.account.code)
     unaffirmed = explained(fund.unaffirmed, result.unaffirmed, fund.account.code)
     awaited = [] if fund.awaits is None else [awaited_text(fund.awaits)]
@@ -358,13 +362,13 @@ def _fund_answer(fund: FundState, role: Role, result: Result, calculated: list[s
     is_explained = any(d.explanation_ja for d in (*differences, *unaffirmed))
     return FundAnswer(
         account=fund.account,
-        reference=fund.broker_reference if role is Role.BROKER else fund.investor_reference,
+        reference=own,
         status=fund.status,
         reason=next((d.field for d in parting(differences)), ""),
         differences=differences,
         unaffirmed=unaffirmed,
         awaits=fund.awaits,
-        theirs=_references(fund.sources, role),
+        theirs=theirs,
         text=shortened_text(SEPARATOR.join(filter(None, told))),
         text_ja=shortened_text(SEPARATOR.join(filter(None, japanese))) if is_explained else "",
     )
