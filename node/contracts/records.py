@@ -14,7 +14,7 @@ from canonical.result import AnyOutcome
 RECENT_MAX = 6_000  # and as many older ones; some 3 KiB each, 60 for a hundred funds; asked for minutes later
 # Of a record's text. What is longer is read anew, which is little beside what is done with so many funds.
 HELD_CHARACTERS_MAX = 16_384
-RESULTS_MAX = 500  # entries whose results are held ready: nodes mostly confirm them within a second
+RESULTS_MAX = 1_000  # entries whose results are held ready: nodes mostly confirm them within a second
 
 ONE_RECORD: Final = "SELECT class, value FROM state WHERE key = ?"
 _PUT = (

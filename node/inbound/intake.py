@@ -134,7 +134,9 @@ class Inbound:
         """Keep a message that a link's own engine has refused, with its answer: another may correct it."""
         digest, now = hashlib.sha256(raw).hexdigest(), time.time_ns() // 1000
         arrival = StoredArrival(0, client, digest, raw)
-        [items] = await asyncio.to_thread(in_step, [self._items(arrival)]) if client in self._clients else [[]]
+        [items] = (
+            await asyncio.to_thread(in_step, [self._items(arrival)]) if client in self._clients else [[]]
+        )
 
         def job(connection: sqlite3.Connection) -> None:
             cursor = connection.execute(
@@ -258,7 +260,9 @@ class Inbound:
         """What messages say. beside: what is read already."""
         unread = (raw for raw, items in zip(batch, beside, strict=True) if items is None)
         here = iter(in_step(map(self._items, unread)))
-        return [(raw, next(here) if items is None else items) for raw, items in zip(batch, beside, strict=True)]
+        return [
+            (raw, next(here) if items is None else items) for raw, items in zip(batch, beside, strict=True)
+        ]
 
     def _items(self, raw: StoredArrival) -> Steps[list[Item]]:
         """What a message says. A fault of this node in reading it does not hold up the others."""
@@ -280,7 +284,9 @@ class Inbound:
                 states = {self._keep_item(connection, raw, number, item) for number, item in new}
                 if len(new) < len(items):
                     states.add("ordered")  # as it was before a part of it was lost
-                state = "ordered" if "ordered" in states else HELD if is_held(connection, raw.id) else ANSWERED
+                state = (
+                    "ordered" if "ordered" in states else HELD if is_held(connection, raw.id) else ANSWERED
+                )
                 connection.execute("UPDATE raw SET state = ? WHERE id = ?", (state, raw.id))
             for raw, _ in read:
                 arrived = [PartOutcome(raw.id, number, item) for number, item in unknown[raw.id]]

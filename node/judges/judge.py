@@ -115,7 +115,8 @@ class Judge:
         opened = [
             self._opened(one, plaintext)
             for one in entries
-            if one.entry.kind is not EntryKind.ATTESTATION and (plaintext := plaintexts[one.position]) is not None
+            if one.entry.kind is not EntryKind.ATTESTATION
+            and (plaintext := plaintexts[one.position]) is not None
         ]
         decided = zip(opened, self._submissions.deciding.decide(self._connection, opened), strict=True)
         rows, answers = dict[int, list[Statement]](), dict[int, list[Due]]()

@@ -10,9 +10,9 @@ from node.store.store import each
 USUAL_SECONDS: Final = 10  # on its way to the ledger a message is not worth a word for so long
 
 # The outbox keeps the order in which they came: the first one has waited longest.
-_WAITING: Final = """
-    SELECT COUNT(*), MIN(id) FROM outbox WHERE kind = 'submission' AND sender = ?
-"""
+_WAITING: Final = "FROM outbox WHERE kind = 'submission' AND sender = ?"
+_FIRST: Final = f"SELECT id {_WAITING} ORDER BY id LIMIT 1"
+_COUNT: Final = f"SELECT COUNT(*) {_WAITING}"
 _RECEIVED: Final = """
     SELECT MIN(received) FROM outbox
     JOIN submission ON source = json_extract(CAST(body AS TEXT), '$.source') JOIN raw ON raw.id = raw
@@ -22,9 +22,11 @@ _RECEIVED: Final = """
 
 def held_up(view: View, institution: str, at: datetime) -> int:
     """How many messages of an institution wait, once one has waited for longer than usual."""
-    ((count, first),) = each(view.connection, _WAITING, institution)
-    if not count:
+    first = each(view.connection, _FIRST, institution)
+    if not first:
         return 0
-    ((received,),) = each(view.connection, _RECEIVED, first)
-    usual = USUAL_SECONDS * 1_000_000
-    return count if received is None or microseconds_of(at) - received > usual else 0
+    ((received,),) = each(view.connection, _RECEIVED, *first[0])
+    if received is not None and microseconds_of(at) - received <= USUAL_SECONDS * 1_000_000:
+        return 0
+    ((count,),) = each(view.connection, _COUNT, institution)
+    return int(count)

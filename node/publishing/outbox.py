@@ -3,7 +3,8 @@
     queue_public, queue_submission, queue_beside, queue_attestation       Outbox.next_entries
 
 The first message of a relationship's day waits until the secret for it is ordered: whichever of two is first
-in order is used by both sides. Meanwhile what others say goes on.
+in order is used by both sides. Meanwhile what others say goes on. Attestations overtake what waits: else in a
+rush no result would be released until all messages before it were on the ledger.
 
 What this node has sealed itself need not be read again when it comes back from the ledger: OwnSubmissions.
 """
@@ -29,11 +30,14 @@ _BESIDE = {"word": EntryKind.WORD, "deed": EntryKind.DEED, "custodian": EntryKin
 _OF_ENTRIES = {"attestation": EntryKind.ATTESTATION, "standing": EntryKind.STANDING}
 _CHANGES_NOTHING = {bytes([kind]) for kind in (EntryKind.SEALED, EntryKind.CHECKPOINT, EntryKind.TIME)}
 """Of public entries, the kinds after which all is sealed and signed as before."""
+_ROWS = "SELECT id, kind, body, sender, broker, investor, key_id FROM outbox"
+_AFTER = f"{_ROWS} WHERE id > ? ORDER BY id LIMIT ?"
+_ATTESTATIONS = f"{_ROWS} WHERE kind = 'attestation' ORDER BY id LIMIT ?"
 
 
 @dataclass(frozen=True, slots=True)
 class Selected:
-    """The entries of the next block. ids: of the outbox's rows among them, in order.
+    """The entries of the next block. ids: of the outbox's rows among them, in the block's order.
 
     is_followed: whether another block can be made before this one is read back.
     """
@@ -94,6 +98,7 @@ class Outbox:
                 sealed.append(found)
             if len(sealed) == ENTRIES_PER_BLOCK_MAX:
                 break
+        sealed = self._attestations_first(connection, day, sealed, but)
         made = [self._secrets.made(*relationship, day) for relationship in missing]
         carried = (one.carried for one in sealed if one.carried is not None)
         entries = [
@@ -105,6 +110,15 @@ class Outbox:
         ids = tuple(one.id for one in sealed[: max(0, count - len(entries) + len(sealed))])
         is_followed = bool(ids) and not missing and all(one.is_followed for one in sealed)
         return Selected(tuple(entries[:count]), ids, is_followed) if entries else None
+
+    def _attestations_first(
+        self, connection: sqlite3.Connection, day: datetime.date, sealed: list[_Sealed], but: Collection[int]
+    ) -> list[_Sealed]:
+        """The same behind the attestations that wait, wherever they stand: a full block has room for them."""
+        others = {one.id: one for one in sealed}
+        rows = (_Row(*row) for row in each(connection, _ATTESTATIONS, ENTRIES_PER_BLOCK_MAX))
+        first = [others.pop(row.id, None) or self._sealed(row, day) for row in rows if row.id not in but]
+        return [*filter(None, first), *others.values()]
 
     def _sealed(self, row: _Row, day: datetime.date) -> _Sealed | None:
         """The entry for a row; None where there is no secret for it yet."""
@@ -126,10 +140,7 @@ class Outbox:
 
 def _waiting(connection: sqlite3.Connection) -> Iterator[_Row]:
     after = 0
-    query = (
-        "SELECT id, kind, body, sender, broker, investor, key_id FROM outbox WHERE id > ? ORDER BY id LIMIT ?"
-    )
-    while rows := each(connection, query, after, ENTRIES_PER_BLOCK_MAX):
+    while rows := each(connection, _AFTER, after, ENTRIES_PER_BLOCK_MAX):
         yield from (_Row(*row) for row in rows)
         after = rows[-1][0]
 

@@ -237,6 +237,11 @@ def _find_consents(connection: sqlite3.Connection) -> None:
     )
 
 
+def _find_attestations(connection: sqlite3.Connection) -> None:
+    """Attestations are found behind all that waits before them."""
+    connection.execute("CREATE INDEX outbox_attestation ON outbox (id) WHERE kind = 'attestation'")
+
+
 # In order: the first begins with FIRST_VERSION.
 MIGRATIONS: tuple[Migration, ...] = (
     Migration(_shorten_references, _bytes_of_digests),
@@ -247,6 +252,7 @@ MIGRATIONS: tuple[Migration, ...] = (
     Migration(_note_fates, _bytes_of_fates),
     Migration(_have_two_under_way),
     Migration(_find_consents),
+    Migration(_find_attestations),
 )
 SCHEMA_VERSION = FIRST_VERSION + len(MIGRATIONS)  # PRAGMA user_version of what this release writes
 

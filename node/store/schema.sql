@@ -65,6 +65,7 @@ CREATE TABLE IF NOT EXISTS outbox (
     investor TEXT,
     key_id BLOB
 ) STRICT;
+CREATE INDEX IF NOT EXISTS outbox_attestation ON outbox (id) WHERE kind = 'attestation';
 
 -- The blocks that are under way, one in each table (node.publishing.under_way). ids: a JSON list of the rows of the
 -- outbox that it holds.
