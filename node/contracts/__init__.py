@@ -1,6 +1,7 @@
 """Runs the matching versions of canonical/contracts on what clients have said.
 
-submissions             what a node can read is checked and handed to the matching version
+deciding                what a node can read is checked and handed to the matching version
+submissions             keeps it, with what that has made of it
 results, attestation    a result is held back until the nodes of both sides have signed the same
 attesting               signs what this node has come to, for the sides that it acts for
 entry_judgements        how trades stand that leaned on a destroyed day

@@ -89,9 +89,10 @@ class Deciding:
             changed |= decisions[-1].changes
         outcomes = [[canonical_bytes(outcome) for outcome in one.outcomes] for one in decisions]
         texts = [texts_of(one.changes) for one in decisions]
+        written = map(WrittenDecision, outcomes, texts)
         decided = (
-            self._decided(one, entry.submission, decision, WrittenDecision(*written))
-            for (one, entry, _), decision, *written in zip(admitted, decisions, outcomes, texts, strict=True)
+            self._decided(one, entry.submission, decision, own)
+            for (one, entry, _), decision, own in zip(admitted, decisions, written, strict=True)
         )
         return [fault or next(decided) for fault in faults]
 

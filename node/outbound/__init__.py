@@ -1,6 +1,7 @@
 """What a client is sent: answers and copies, each written in its format, queued once, and delivered in order.
 
-deliveries        an answer or a copy is written and queued
+deliveries        which client is due which answer or copy
+due               one of them, written and queued
 own_fields        a rejection named by the fields of the client's own message
 earlier_messages  what it says by earlier ones: what differs, the desk it goes to, the funds of an ended trade
 silent_backups    what a backup keeps to itself while its institution speaks elsewhere

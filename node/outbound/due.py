@@ -24,7 +24,8 @@ log = structlog.get_logger(__name__)
 class Due:
     """An answer, a copy or an instruction. about: its kind, outcome, status and source.
 
-    write: gives the bytes, from what it holds alone. is_silent: it is only kept (node.outbound.silent_backups).
+    write: gives the bytes; it may be called later, so it asks neither the store nor the state.
+    is_silent: it is only kept: see node.outbound.silent_backups.
     is_past: the past is read anew, and the client has heard what follows from the ledger.
     """
 

@@ -1,4 +1,8 @@
-"""Tells open pages that there is something new, by looking at the store: the node has no part in it."""
+"""Tells open pages that there is something new, by looking at the store: the node has no part in it.
+
+It looks when somebody asks, and again and again only while somebody waits. Beside a busy node nobody does:
+pages pause after each change.
+"""
 
 import asyncio
 import sqlite3
@@ -12,7 +16,7 @@ from node.setup.settings import NodeSettings
 from node.store.store import STORE_FILE, read_store
 from node.trade_index.news import LATE_SECONDS, LEFT_SECONDS
 
-LOOK_SECONDS = 0.1
+LOOK_SECONDS = 0.1  # between two looks, at least: who asks meanwhile shares what was found
 AGAIN_SECONDS = 2.0
 SETTLED_SECONDS = (LATE_SECONDS + 0.1, LEFT_SECONDS + 0.5)  # after the last change: nothing is left then
 
@@ -20,46 +24,76 @@ log = structlog.get_logger(__name__)
 
 
 class Changes:
-    """mark: another one whenever the store may hold something new."""
+    """Used in the event loop alone."""
 
     def __init__(self, settings: NodeSettings) -> None:
         self._file = settings.data_folder / STORE_FILE
-        self._changed = asyncio.Condition()
-        self.mark = 0
+        self._connection: sqlite3.Connection | None = None
+        self._mark = 0
+        self._changed, self._is_waited_for = asyncio.Event(), asyncio.Event()
+        self._seen: tuple[int, int] | None = None
+        self._next_look = 0.0
+        self._again = list[float]()
+
+    @property
+    def mark(self) -> int:
+        """Another one whenever the store may hold something new."""
+        if time.monotonic() >= self._next_look:
+            self._look()
+        return self._mark
 
     async def run(self) -> None:
-        """Look until cancelled."""
+        """Look for those who wait, until cancelled."""
         while True:
             try:
-                with closing(read_store(self._file)) as connection:
-                    await self._look(connection)
+                with closing(read_store(self._file)) as self._connection:
+                    self._seen = None
+                    while self._look():
+                        await self._is_waited_for.wait()
+                        await asyncio.sleep(LOOK_SECONDS)
             except (sqlite3.Error, YakujoError, OSError) as error:
-                log.warning("the store cannot be read", reason=type(error).__name__)
-                await self.tell()  # pages say so
+                self._cannot_read(error)
+            finally:
+                self._connection = None
             await asyncio.sleep(AGAIN_SECONDS)
 
-    async def _look(self, connection: sqlite3.Connection) -> None:
-        seen, again = None, list[float]()
-        while True:
-            # changes whenever somebody else has written, and costs no read of the file
-            (version,) = connection.execute("PRAGMA data_version").fetchone()
-            now = version, int(time.time()) // 60  # pages say how many minutes are left
-            if now != seen:
-                seen, again = now, [time.monotonic() + seconds for seconds in SETTLED_SECONDS]
-                await self.tell()
-            elif again and time.monotonic() > again[0]:
-                del again[0]
-                await self.tell()
-            await asyncio.sleep(LOOK_SECONDS)
-
-    async def tell(self) -> None:
+    def tell(self) -> None:
         """There may be something new."""
-        async with self._changed:
-            self.mark += 1
-            self._changed.notify_all()
+        self._mark += 1
+        self._is_waited_for.clear()
+        self._changed.set()
+        self._changed.clear()
 
     async def after(self, mark: int) -> int:
         """The next mark, as soon as it is another one."""
-        async with self._changed:
-            await self._changed.wait_for(lambda: self.mark != mark)
-            return self.mark
+        while self.mark == mark:
+            self._is_waited_for.set()
+            await self._changed.wait()
+        return self._mark
+
+    def _look(self) -> bool:
+        """Tell of what is new; whether the store can be read."""
+        if self._connection is None:
+            return False
+        now = time.monotonic()
+        self._next_look = now + LOOK_SECONDS
+        try:
+            # changes whenever somebody else has written, and costs no read of the file
+            (version,) = self._connection.execute("PRAGMA data_version").fetchone()
+        except sqlite3.Error as error:
+            self._cannot_read(error)
+            return False
+        seen = version, int(time.time()) // 60  # pages say how many minutes are left
+        if seen != self._seen:
+            self._seen, self._again = seen, [now + seconds for seconds in SETTLED_SECONDS]
+            self.tell()
+        elif self._again and now > self._again[0]:
+            del self._again[0]
+            self.tell()
+        return True
+
+    def _cannot_read(self, error: Exception) -> None:
+        log.warning("the store cannot be read", reason=type(error).__name__)
+        self.tell()  # pages say so
+        self._connection = None
+        self._is_waited_for.set()  # so that `run` opens it again

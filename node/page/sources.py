@@ -95,7 +95,7 @@ class Sources:
             with suppress(RefusedError):  # it was told
                 is_whole = await self.ask(_is_whole)
             if not (was_whole and is_whole):
-                await self._changes.tell()
+                self._changes.tell()
                 await asyncio.sleep(FILLING_SECONDS)
             else:
                 await asyncio.sleep(IDLE_SECONDS)

@@ -13,9 +13,10 @@ import sqlite3
 import threading
 from collections.abc import Callable
 from contextlib import ExitStack, closing, suppress
+from dataclasses import dataclass
 from pathlib import Path
 from queue import SimpleQueue
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, TypeVar
 
 import structlog
 
@@ -66,7 +67,8 @@ READERS_SECONDS = 0.1  # that a log which is to be emptied waits for them: whoev
 log = structlog.get_logger(__name__)
 
 
-class OneStatement(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class OneStatement:
     """A job that is no more than this. SQLite itself takes back a statement that fails."""
 
     query: str

@@ -72,6 +72,8 @@ def trades_of(
 ) -> Iterator[tuple[Group, list[StoredTrade]]]:
     """Groups with their trades as they stand now."""
     every = list(groups)
+    if not every:
+        return
     standing = Standing(store, (half for group in every for half, _ in group.firsts))
     for group in every:
         trades = [stored_trade(store, times, standing, *pair) for pair in group.firsts]

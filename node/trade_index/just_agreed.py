@@ -11,7 +11,7 @@ from canonical.result import TradeStatus
 from canonical.settlement.next_step import Standing
 from node.store.store import each
 from node.trade_index.settling import ASKED_FOR, TOLD_ALONE
-from node.trade_index.stored_trade import LAST_TOLD
+from node.trade_index.stored_trade import LAST_TOLD, among_instructed
 
 _AGREED = TradeStatus.MATCH_AGREED.value
 _HALVES = f"""
@@ -54,8 +54,9 @@ def just_agreed(store: sqlite3.Connection, names: Iterable[str]) -> Iterable[Jus
     agreed = {name: at for name, status, at, text in results if status == _AGREED and is_all(text)}
     halves = (_read(name, text, agreed[name]) for name, text in each(store, _HALVES, json.dumps([*agreed])))
     found = {one.name: one for one in halves if one is not None}
-    asked = json.dumps([(one.name, one.broker, one.investor) for one in found.values()])
-    for (name,) in each(store, _HAS_MORE, asked):
+    for name in among_instructed(
+        store, _HAS_MORE, [(one.name, one.broker, one.investor) for one in found.values()]
+    ):
         del found[name]
     return found.values()
 

@@ -10,16 +10,17 @@ the others need, and tells the same.
 import json
 import re
 import sqlite3
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import NamedTuple
 
 from pydantic_core import from_json
 
+from canonical.contracts.matching.v1.records import half_key
 from canonical.message import Role
 from canonical.result import TradeStatus
 from canonical.trade import Side
+from node.store.store import each
 from node.trade_index.flows import AGREED, Flow, carried_out
 from node.trade_index.groups import ROWS_OF_HALVES, Row
 from node.trade_index.just_agreed import BEGINNING, is_all
@@ -27,11 +28,11 @@ from node.trade_index.settling import Standings, standings
 from node.trade_index.stored_trade import (
     INSTRUCTED,
     LAST_TOLD,
-    RECORDS_OF_HALVES,
     Json,
     StoredTrade,
     Times,
     Told,
+    among_instructed,
     amount_of,
     funds_told,
     lined_up,
@@ -46,6 +47,12 @@ _STATEMENT = re.compile(
     r'\{(?:"block":(\{[^}]+\}),)?"funds":\d+,"links":\[([^]]+)\],'
     r'"source":\{"author":"(\w+)","kind":"\w+","raw":"\w+","reference":"(?![0-9a-f]{64}")([^"]*)"\}'
 )
+_RECORDS = f"""
+    SELECT asked.value, half.value, (
+        SELECT group_concat(value) FROM state
+        WHERE key >= half.key || '/lines/' AND key < half.key || '/lines0')
+    FROM json_each(?) AS asked CROSS JOIN state AS half ON half.key = '{half_key("")}' || asked.value
+"""  # noqa: S608 - our own words
 _SOURCE, _AFTER = '"source":{', '],"stirred":'
 _TERMS = re.compile(
     r'\],"stirred":\w+,"terms":\{[^{}]*?"instrument":(\{[^}]*\}),[^{}]*?"settlement_date":"([\d-]+)",'
@@ -94,14 +101,16 @@ def plain_trades(
     laters = _halves(store, [half.other for half in firsts.values()])
     pairs = [(half, laters[half.other]) for half in firsts.values() if half.other in laters]
     pairs = [(half, later) for half, later in pairs if later.other == half.id and half.place < later.place]
-    asked = json.dumps([(half.id, half.broker, half.investor) for half, _ in pairs])
-    instructed = {name for (name,) in store.execute(INSTRUCTED, (asked,))}
+    instructed = among_instructed(store, INSTRUCTED, ((one.id, one.broker, one.investor) for one, _ in pairs))
     asked = json.dumps([half.id for pair in pairs for half in pair])
     rows = {name: row for name, *row in index.execute(ROWS_OF_HALVES, (asked,))}
     for half, later in pairs:
-        before = {rows[one.id][0]: tuple(rows[one.id]) for one in (half, later) if one.id in rows}
-        was_with = {name for row in before.values() for name in row[1:3]} - {half.id, later.id, None}
-        if not was_with and (trade := _trade(half, later, told[half.id], times)) is not None:
+        before = dict[int, Row]()
+        if half.id in rows or later.id in rows:
+            before = {rows[one.id][0]: tuple(rows[one.id]) for one in (half, later) if one.id in rows}
+            if {name for row in before.values() for name in row[1:3]} - {half.id, later.id, None}:
+                continue  # one of them was paired with another
+        if (trade := _trade(half, later, told[half.id], times)) is not None:
             if half.id in instructed:
                 sides = {"broker": half.broker, "investor": half.investor}
                 trade = _settling(trade, standings(store, sides, half.id))
@@ -110,31 +119,15 @@ def plain_trades(
 
 def _halves(store: sqlite3.Connection, names: Iterable[str]) -> dict[str, _Half]:
     """Those among some halves that are agreed and look as most do."""
-    texts, lines = dict[str, str](), defaultdict[str, list[Json]](list)
-    for name, kind, text in store.execute(RECORDS_OF_HALVES, (json.dumps(list(names)),)):
-        if kind == "Half":
-            texts[name] = text
-        elif kind == "Lines":
-            lines[name].append(from_json(text))
     found = dict[str, _Half]()
-    for name, text in texts.items():
+    for name, text, lines in each(store, _RECORDS, json.dumps(list(names))):
         begin, end = BEGINNING.match(text), text.rfind(_AFTER)
         if begin is not None and end >= 0 and "\\" not in text:
             statements = _STATEMENT.findall(text, begin.end(), end)
             if len(statements) == text.count(_SOURCE, begin.end(), end):
                 broker, _, investor, mentions, opened, other, role = begin.groups()
-                found[name] = _Half(
-                    name,
-                    role,
-                    broker,
-                    investor,
-                    int(opened),
-                    other,
-                    mentions,
-                    statements,
-                    text[end:],
-                    lines[name],
-                )
+                told = role, broker, investor, int(opened), other, mentions, statements, text[end:]
+                found[name] = _Half(name, *told, from_json(f"[{lines or ''}]"))
     return found
 
 
@@ -182,11 +175,13 @@ def _trade(half: _Half, later: _Half, told: Told, times: Times) -> StoredTrade |
     security, settlement_date, side, trade_date = terms.groups()
     codes, block = _texts(security), from_json(blocks[-1])
     called = _Called(codes)
-    nets = _agreed({one.role: called.by(one) for one in (half, later)})
+    nets = _agreed({half.role: called.by(half), later.role: called.by(later)})
     if not nets:
         return None
     flows = [Flow(AGREED, account, unit, _received(net, side)) for account, (net, unit) in nets.items()]
-    amount = amount_of(flows, half.role, block)
+    (_, _, unit, net), *others = flows
+    is_one = not others and unit == block.get("currency")
+    amount = str(net).removeprefix("-") if is_one else amount_of(flows, half.role, block)
     return StoredTrade(
         id=half.id,
         other=later.id,

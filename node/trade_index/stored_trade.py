@@ -87,6 +87,15 @@ class Told(NamedTuple):
     outcome: str
 
 
+def among_instructed(
+    store: sqlite3.Connection, query: str, trades: Iterable[tuple[str, str, str]]
+) -> set[str]:
+    """What a query about instructions finds among trades, each with its sides. Many nodes have none."""
+    if store.execute("SELECT 1 FROM instruction LIMIT 1").fetchone() is None:
+        return set()
+    return {name for (name,) in store.execute(query, (json.dumps(list(trades)),))}
+
+
 def halves_of(store: sqlite3.Connection, names: Iterable[str]) -> dict[str, Half]:
     """What the contracts' state holds of halves, by name; its records lie beside each other."""
     said, heard = dict[str, Json](), dict[str, frozenset[str]]()

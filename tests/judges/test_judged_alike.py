@@ -67,6 +67,34 @@ async def test_the_first_attestation_of_a_member_counts(scene: Scene) -> None:
         assert scene.sp1.alarms() == {}
 
 
+async def test_what_does_not_count_stands_between_what_does(scene: Scene) -> None:
+    """One block has both sides of a trade, and between them what cannot be opened, read or believed."""
+    async with running(scene):
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp2.arrives("investor", file(block("A-1", order="B-1")))
+        await scene.settled()
+        said = scene.sp1.rows("SELECT submission FROM said ORDER BY sp")
+    broker, investor = (text.encode() for (text,) in said)
+    other = in_folder(scene.sp1.folder.parent / "other", MemoryLedger())
+    other.sp1.make_workers = scene.sp1.make_workers
+    del other.nodes["sp2"], other.nodes["sp3"]  # the test speaks with their keys
+    secret = day_secret()
+    async with running(other):
+        await applied(other, forged("sp2", 1, for_both(secret)))
+        await other.sp1.arrives("broker", report("B-1"))
+        await other.settled()
+        broken = replace(seal(secret, "sp2", investor), entry_id=bytes(16))
+        words = [seal(secret, "sp2", text) for text in (b"{}", broker, investor)]
+        no_attestation = seal(secret, "sp2", b"{}", EntryKind.ATTESTATION)
+        await applied(other, forged("sp2", 2, broken, words[0], no_attestation, *words[1:]))
+        assert other.sp1.rows("SELECT fault FROM said WHERE sp = 'sp2' ORDER BY position") == [
+            ("not a submission in canonical form",),
+            ("sp2 may not speak for its sender",),
+            (None,),
+        ]
+        assert other.sp1.rows("SELECT status FROM outcome WHERE kind = 'result'") == [("MAGR",)]
+
+
 class SlowJudge:
     """Holds back what a node's judge has come to. has_judged: it has something while it is to wait."""
 

@@ -116,7 +116,7 @@ class Page:
     async def look(self) -> None:
         """Have it notice at once what is new in the store, as it does by itself in a node."""
         assert self.changes is not None
-        await self.changes.tell()
+        self.changes.tell()
 
     def browser(self, **headers: str) -> Browser:
         """A new one."""

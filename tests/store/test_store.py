@@ -12,6 +12,7 @@ import pytest
 
 from node.store.store import (
     STORE_FILE,
+    OneStatement,
     Store,
     StoreError,
     StoreFullError,
@@ -101,6 +102,15 @@ async def test_a_job_that_fails_leaves_nothing_and_spoils_nothing(store: Store, 
     assert isinstance(ends[0], expected)
     assert isinstance(ends[7], expected)
     assert await kept(store) == set(names) - failing
+
+
+async def test_a_statement_that_fails_half_way_leaves_nothing_and_spoils_nothing(store: Store):
+    """As arrivals are stored, many in one transaction."""
+    query = "INSERT INTO setting VALUES (?, ''), (?, '')"
+    rows = [("a", "b"), ("c", "a"), ("d", "e")]
+    ends = await together(store, *(OneStatement(query, row) for row in rows))
+    assert [type(end) for end in ends] == [type(None), sqlite3.IntegrityError, type(None)]
+    assert await kept(store) == {"a", "b", "d", "e"}
 
 
 async def test_a_full_disk_is_told_and_loses_nothing_before_it(store: Store):
