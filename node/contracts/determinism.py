@@ -17,7 +17,7 @@ from pathlib import Path
 
 from node.contracts.identity import PACKAGE, all_sources
 
-JUDGED = "b8462ec6f6e9466cccb8b7f8dbe1d33897df361c973d869b5a8256c9fab47585"
+JUDGED = "9f2710bed70c9b37fb0e508bef225f86acd22924cf1a6b76dd880b479599d146"
 """The digest of the pure layer's sources that the tests have judged: it changes with each of them."""
 
 # All that the pure layer may import beside itself: no clock, chance, socket, thread, file or environment.
