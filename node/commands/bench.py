@@ -146,7 +146,8 @@ Processes = Annotated[
         min=1,
         max=64,
         help="For a node: it has so many, and takes turns with a node that has one, of this release or of "
-        "--beside. For processes: the most that are tried. 4 by default.",
+        "--beside. For processes: the most that are tried, 4 by default. For the page: the node has so "
+        "many, 1 by default.",
         show_default=False,
     ),
 ]
@@ -227,7 +228,7 @@ _TAKEN_BY: Final[dict[str, tuple[set[Subject], str]]] = {
     "older": ({Subject.NODE, Subject.PAGE}, "a whole node and the page"),
     "funds": (_WHOLE, "a whole node"),
     "beside": ({Subject.NODE}, "a whole node"),
-    "processes": (_WHOLE, "a whole node"),
+    "processes": (_WHOLE | {Subject.PAGE}, "a whole node and the page"),
     "pairs": ({Subject.DIAGNOSIS}, "the diagnosis"),
     "seed": ({Subject.DIAGNOSIS, Subject.SOAK}, "the diagnosis and a soak"),
     "schemas": ({Subject.SWIFT}, "SWIFT: nothing else is held against them"),

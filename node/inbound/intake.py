@@ -10,12 +10,11 @@ leaves the raw message as it was, and it is read again.
 
 import asyncio
 import hashlib
-import json
 import sqlite3
 import time
 from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from contextlib import asynccontextmanager, closing
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 
 import structlog
@@ -41,18 +40,19 @@ from node.history.fate import NOTHING, Fate, known_of, note
 from node.inbound.gathering import CancellationRequest, Gathering, PartOutcome
 from node.inbound.large_files import LargeFiles
 from node.inbound.multipart import ANSWERED, HELD, is_held, release
-from node.inbound.reader import Arrived
+from node.inbound.plain import Plain
+from node.inbound.reader import Arrived, Said
 from node.inbound.reading_beside import ReadingBeside
 from node.inbound.steps.correction import cancel_recorded
 from node.inbound.steps.counterparty import counterparty_of, naming_what_is_unknown, unknown_reference
 from node.inbound.steps.rewrites import Sent, meaning
+from node.inbound.stored import StoredArrival, is_unread, last_raw, next_messages, unserved
 from node.outbound.deliveries import Deliveries
 from node.publishing.outbox import OwnSubmissions, queue_submission
 from node.settlement.answers import take_answer
-from node.store.store import OneStatement, Store, each
+from node.settlement.standing_details import has_book
+from node.store.store import OneStatement, Store
 
-BATCH_MAX = 64
-BATCH_BYTES_MAX = 250_000
 LOOK_SECONDS = 0.5  # between looks at messages that wait for others
 WORKED_OFF_LOOK_SECONDS = 0.05
 
@@ -77,16 +77,6 @@ _ARRIVED = (
 )
 
 log = structlog.get_logger(__name__)
-
-
-@dataclass(frozen=True, slots=True)
-class StoredArrival:
-    """A stored arrival."""
-
-    id: int
-    client: str
-    digest: str
-    raw: bytes
 
 
 class Inbound:
@@ -199,7 +189,7 @@ class Inbound:
     async def run(self) -> None:
         """Work off what is stored until cancelled."""
         await self._large.forget()  # links hand over again what was being read
-        for client, count in await self._store.write(partial(_unserved, clients=list(self._clients))):
+        for client, count in await self._store.write(partial(unserved, clients=list(self._clients))):
             log.warning(
                 "stored messages wait for a client that is not served now", client=client, count=count
             )
@@ -231,9 +221,9 @@ class Inbound:
 
     async def worked_off(self, clients: Collection[str]) -> None:
         """Return when all is read that these clients have sent until now."""
-        last = self._store.read(_last_raw)
+        last = self._store.read(last_raw)
         for client in clients:
-            while self._store.read(partial(_is_unread, client=client, last=last)):  # noqa: ASYNC110 - only the store knows
+            while self._store.read(partial(is_unread, client=client, last=last)):  # noqa: ASYNC110 - only the store knows
                 await asyncio.sleep(WORKED_OFF_LOOK_SECONDS)
             await self._large.forget(client)
 
@@ -246,7 +236,7 @@ class Inbound:
 
     async def _work_off(self) -> bool:
         """Read some of what is stored; whether there was any."""
-        batch = await self._store.write(partial(_next_messages, clients=list(self._clients)))
+        batch = await self._store.write(partial(next_messages, clients=list(self._clients)))
         if batch:
             sent = [Arrived(raw.client, raw.digest, raw.raw) for raw in batch]
             read = await asyncio.to_thread(self._read, batch, await self._beside.read(sent))
@@ -255,8 +245,8 @@ class Inbound:
         return bool(batch)
 
     def _read(
-        self, batch: list[StoredArrival], beside: Sequence[list[Item] | None]
-    ) -> list[tuple[StoredArrival, list[Item]]]:
+        self, batch: list[StoredArrival], beside: Sequence[Said | None]
+    ) -> list[tuple[StoredArrival, Said]]:
         """What messages say. beside: what is read already."""
         unread = (raw for raw, items in zip(batch, beside, strict=True) if items is None)
         here = iter(in_step(map(self._items, unread)))
@@ -275,7 +265,7 @@ class Inbound:
             log.error("a message could not be read", raw=raw.id, error=type(error).__name__, where=where)  # noqa: TRY400 the same reason
             return [self._parser().unread(client, raw.digest, _NODE_FAULT)]
 
-    def _keep(self, connection: sqlite3.Connection, read: list[tuple[StoredArrival, list[Item]]]) -> None:
+    def _keep(self, connection: sqlite3.Connection, read: list[tuple[StoredArrival, Said]]) -> None:
         with closing(self._gathering):
             known = known_of(connection, [raw.id for raw, _ in read])
             unknown = {raw.id: _unknown_in(items, known.get(raw.id, ())) for raw, items in read}
@@ -289,16 +279,25 @@ class Inbound:
                 )
                 connection.execute("UPDATE raw SET state = ? WHERE id = ?", (state, raw.id))
             for raw, _ in read:
-                arrived = [PartOutcome(raw.id, number, item) for number, item in unknown[raw.id]]
-                told = list(self._gathering.review(connection, self._clients[raw.client], arrived))
-                if told:
+                arrived = [
+                    PartOutcome(raw.id, n, one) for n, one in unknown[raw.id] if not isinstance(one, Plain)
+                ]
+                if told := list(self._gathering.review(connection, self._clients[raw.client], arrived)):
                     self._keep_taken(connection, raw, told)
             release(connection, ANSWERED)
 
-    def _keep_item(self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: Item) -> str:
+    def _keep_item(
+        self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: Item | Plain
+    ) -> str:
         """Store one item; the state it gives its raw message."""
         client = self._clients[raw.client]
         match item:
+            case Plain() if not self._accepts():
+                return self._keep_item(connection, raw, number, item.ready())
+            case Plain():
+                queue_submission(connection, item.plaintext, item.sender, *item.parties)
+                _note(connection, raw, item, Fate.UNDER_WAY)
+                return "ordered"
             case Ready() if not self._accepts():
                 return self._keep_item(connection, raw, number, refuse_valid_message(client, item, _NO_ROOM))
             case Ready():
@@ -323,7 +322,9 @@ class Inbound:
     ) -> str:
         """Put a submission into the outbox, unless it says nothing new; the state that this gives."""
         take_back = partial(self._take_back, connection, client, raw, 0)
-        meant = meaning(Sent(connection, client, ready, self._parser(), take_back))
+        meant = meaning(
+            Sent(connection, client, ready, self._parser(), take_back, partial(has_book, connection))
+        )
         match meant:
             case None:
                 return ANSWERED
@@ -413,19 +414,19 @@ class Inbound:
         return state if taken else HELD
 
 
-def _unknown_in(items: list[Item], known: Collection[str]) -> list[tuple[int, Item]]:
+def _unknown_in(items: Said, known: Collection[str]) -> list[tuple[int, Item | Plain]]:
     """What an arrival says, by number, without what was dealt with before its store was damaged."""
     return [(number, item) for number, item in enumerate(items) if not known or _source(item) not in known]
 
 
-def _source(item: Item) -> str:
+def _source(item: Item | Plain) -> str:
     return item.answer.to[0].raw if isinstance(item, DirectReply) else item.source
 
 
 def _note(
     connection: sqlite3.Connection,
     raw: StoredArrival,
-    item: Ready | DirectReply | FromCustodian,
+    item: Ready | Plain | DirectReply | FromCustodian,
     fate: Fate,
     reference: str = "",
 ) -> None:
@@ -448,37 +449,3 @@ def _refusal_of_unknown_reference(client: Client, item: UnresolvedMessage) -> Di
     reference = problem.value if own.reference in ("", item.source) else own.reference
     said = Read((), (problem,), reference, None, own.kinds)
     return refusal(client, item.name, said, item.source, client.echo(item.name, item.decoded), (problem,))
-
-
-def _next_messages(connection: sqlite3.Connection, clients: list[str]) -> list[StoredArrival]:
-    """The next messages, no more than fit well into memory together."""
-    query = (
-        "SELECT id, client, digest, bytes FROM raw WHERE state = 'stored'"
-        " AND +client IN (SELECT value FROM json_each(?)) ORDER BY id LIMIT ?"
-    )
-    found, size = list[StoredArrival](), 0
-    with closing(connection.execute(query, (json.dumps(clients), BATCH_MAX))) as rows:
-        for row in rows:
-            size += len(row[3])
-            if found and size > BATCH_BYTES_MAX:
-                break
-            found.append(StoredArrival(*row))
-    return found
-
-
-def _last_raw(connection: sqlite3.Connection) -> int:
-    return int(connection.execute("SELECT COALESCE(MAX(id), 0) FROM raw").fetchone()[0])
-
-
-def _is_unread(connection: sqlite3.Connection, client: str, last: int) -> bool:
-    query = "SELECT 1 FROM raw WHERE state = 'stored' AND +client = ? AND id <= ? LIMIT 1"
-    return bool(each(connection, query, client, last))
-
-
-def _unserved(connection: sqlite3.Connection, clients: list[str]) -> list[tuple[str, int]]:
-    return each(
-        connection,
-        "SELECT client, COUNT(*) FROM raw WHERE state = 'stored'"
-        " AND +client NOT IN (SELECT value FROM json_each(?)) GROUP BY +client",
-        json.dumps(clients),
-    )

@@ -3,10 +3,11 @@
 python -m node.inbound.reader
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import cache, partial
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from adapters.errors import YakujoError
 from node.base.in_step import Steps, in_step
@@ -14,12 +15,17 @@ from node.base.worker_process import work
 from node.clients.client import Client
 from node.clients.parsing import Item, UnresolvedMessage, current_parser
 from node.clients.served import ServedSettings
+from node.inbound.plain import NoStore, Plain, plain_if_so
 from node.network.network_file import Network
 from node.register.register import Register
 from node.register.stored import learn_acts
+from node.settlement.standing_details import has_book
 from node.setup.settings import NodeSettings
 from node.store.connections import connect
 from node.store.store import STORE_FILE
+
+Said: TypeAlias = Sequence[Item | Plain]
+"""What one arrival says, in order."""
 
 
 class ReaderSetup(NamedTuple):
@@ -53,6 +59,7 @@ class Reader:
     def __init__(self, setup: ReaderSetup) -> None:
         self._setup = setup
         self._connection = connect(setup.store, "ro")
+        self._no_store = NoStore()
         self._register = Register(Network.model_validate_json(setup.network))
         self._learned = -1
         self._clients: dict[str, Client] = {}
@@ -63,7 +70,7 @@ class Reader:
             lambda: self._contract,
         )
 
-    def read(self, asked: ToRead) -> list[list[Item] | None]:
+    def read(self, asked: ToRead) -> list[Said | None]:
         """What each message says; None for what the node is to read itself."""
         self._learned = learn_acts(self._register, self._connection, self._learned)
         self._contract = asked.contract
@@ -71,18 +78,23 @@ class Reader:
             self._clients = {}
             with suppress(YakujoError, OSError):  # a client's files have changed since the node has read them
                 self._clients, _ = asked.served.made(self._register.now, self._setup.provider_bic)
-        return in_step(map(self._items, asked.sent))
+        books = cache(partial(has_book, self._connection))
+        return in_step(self._said(sent, books) for sent in asked.sent)
 
     def close(self) -> None:
         """Let go of the store."""
         self._connection.close()
+        self._no_store.close()
 
-    def _items(self, sent: Arrived) -> Steps[list[Item] | None]:
+    def _said(self, sent: Arrived, books: Callable[[str], bool]) -> Steps[Said | None]:
         with suppress(Exception):  # the node comes to the same, and tells of it
             if sent.client in self._clients:
-                found = yield from self._parser().steps(self._clients[sent.client], sent.digest, sent.raw)
+                client, parser = self._clients[sent.client], self._parser()
+                found = yield from parser.steps(client, sent.digest, sent.raw)
                 # What is wrong with these is worked out where it is asked for, and does not travel.
-                return None if any(isinstance(one, UnresolvedMessage) for one in found) else found
+                if not any(isinstance(one, UnresolvedMessage) for one in found):
+                    yield
+                    return [plain_if_so(one, client, parser, self._no_store, books) for one in found]
         return None
 
 

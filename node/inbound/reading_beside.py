@@ -3,9 +3,9 @@
 from collections.abc import Callable, Sequence
 
 from node.base.worker_process import Worker
-from node.clients.parsing import Item, Parser
+from node.clients.parsing import Parser
 from node.clients.served import Served
-from node.inbound.reader import Arrived, ToRead
+from node.inbound.reader import Arrived, Said, ToRead
 from node.outbound.deliveries import Deliveries
 
 WORTH_ASKING = 4  # messages: fewer are read sooner here
@@ -20,14 +20,12 @@ class ReadingBeside:
         self._deliveries = deliveries
         self._told: tuple[int, Served | None] = (0, None)
 
-    async def read(self, batch: Sequence[Arrived]) -> Sequence[list[Item] | None]:
+    async def read(self, batch: Sequence[Arrived]) -> Sequence[Said | None]:
         """What each message says; None for those that the node is to read itself."""
         if self._reader is None or len(batch) < WORTH_ASKING:
             return [None] * len(batch)
         told = self._reader.begun, self._deliveries.served
         news = told[1].settings if told != self._told else None
         self._told = told
-        found: list[list[Item] | None] | None = await self._reader.ask(
-            ToRead(batch, self._parser().contract, news)
-        )
+        found: list[Said | None] | None = await self._reader.ask(ToRead(batch, self._parser().contract, news))
         return found or [None] * len(batch)

@@ -30,8 +30,8 @@ _READ_AGAIN: Final = ("said", "reference", "outcome", "state", "decided", "attes
 _WRITTEN_ALONE: Final = ("delivery", "refused", "unwritten", "alarm")
 _FIRST_STAYS: Final = {"attested": ("position", "sp"), "outcome": ("id",)}
 """Where the store may have such a row already, by the first of its values: ON CONFLICT DO NOTHING."""
-_SELDOM_READ: Final = ("said", "reference", "outcome", "state")
-"""Of these, those whose new rows wait until a query may be about them: mostly none is before the lot ends."""
+_SELDOM_READ: Final = ("said", "reference", "outcome", "state", "decided", "attested")
+"""Of these, those whose changes wait until a query may be about them: mostly none is before the lot ends."""
 _POSITION: Final = {"said": 0, "reference": 1, "outcome": 1, "decided": 0, "attested": 0}
 """Which value of a new row is its position."""
 _REACHED: Final = "SELECT COALESCE(MAX(sequence), 0) FROM store.archive"
@@ -182,7 +182,9 @@ def _writing(verb: str, table: str, rest: str) -> _Query:
         return _Query(writes=True)
     if table not in _READ_AGAIN or verb == "DELETE FROM" or (verb == "UPDATE" and "?1" in rest):
         raise LeftToWriterError(f"{verb} {table}")
-    found = _Query(writes=True, in_lot=f"{verb} main.{table}{rest}", names=(table,))
+    found = _Query(
+        writes=True, in_lot=f"{verb} main.{table}{rest}", waits=table in _SELDOM_READ, names=(table,)
+    )
     fetch = f"INSERT OR IGNORE INTO main.{table} SELECT * FROM store.{table} WHERE "  # noqa: S608 - our own words
     if verb == "UPDATE":
         change, _, which = rest.partition(" WHERE ")
@@ -193,7 +195,7 @@ def _writing(verb: str, table: str, rest: str) -> _Query:
         )
     if rest.startswith(" VALUES"):
         found = found._replace(position=_POSITION.get(table))
-    return found._replace(waits=table in _SELDOM_READ)
+    return found
 
 
 def recording(store: Path) -> Recording:

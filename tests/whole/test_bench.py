@@ -395,11 +395,15 @@ def test_nodes_with_several_processes(tmp_path: Path):
 
 
 @pytest.mark.timeout(400)  # four processes start one after the other
-def test_the_page_beside_a_node(tmp_path: Path):
+@pytest.mark.parametrize("processes", [1, 3])
+def test_the_page_beside_a_node(tmp_path: Path, processes: int):
     """Who measures the page learns what it costs the node, and how soon it shows what is new."""
-    report = PageReport.model_validate(as_data("bench", "page", "--quick", "--directory", str(tmp_path)))
+    asked = ("--directory", str(tmp_path), "--processes", str(processes))
+    report = PageReport.model_validate(as_data("bench", "page", "--quick", *asked))
     assert (report.trades_of_today, report.open_trades, report.older_trades) == (100, 4, 200)
+    assert report.processes == processes
     assert report.processor_ratio > 0
+    assert report.page_share_percent > 0
     assert 0 < report.change_seen_milliseconds <= report.slowest_change_seen_milliseconds
     text = io.StringIO()
     print_found(report, Console(file=text, width=200))

@@ -32,13 +32,17 @@ from node.inbound.steps.unnoticed_block import with_unnoticed_block
 
 
 class Sent(NamedTuple):
-    """What a step may ask. ready: as it was read. take_back: whatever waits for others and is named so."""
+    """What a step may ask. ready: as it was read. take_back: whatever waits for others and is named so.
+
+    has_book: whether an institution has standing details.
+    """
 
     connection: sqlite3.Connection
     client: Client
     ready: Ready
     parser: Parser
     take_back: Callable[[CancellationRequest], bool]
+    has_book: Callable[[str], bool]
 
 
 Meant: TypeAlias = Submission | Problem | DirectReply | None
@@ -117,7 +121,7 @@ def _under_earlier_names(sent: Sent, said: Submission) -> Meant:
 
 
 def _settling_by_the_book(sent: Sent, said: Submission) -> Meant:
-    if not sent.parser.all_fields_known:
+    if not sent.parser.all_fields_known or not sent.has_book(said.sender):
         return said
     return with_standing_details(sent.connection, said, sent.client.institution.role)
 

@@ -12,7 +12,7 @@ from canonical.problems import Problem, Rule
 from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, chosen, is_same_place
 from canonical.submission import Submission
 from canonical.trade import Allocation, FundFigures, Settlement, Terms
-from node.settlement.standing_details import details_for, has_book
+from node.settlement.standing_details import details_for
 
 _Choose = Callable[[Traded], StandingDetail | None]
 _Part = TypeVar("_Part", Allocation, FundFigures)
@@ -25,8 +25,6 @@ def with_standing_details(
 
     role: of the sender.
     """
-    if not has_book(connection, submission.sender):
-        return submission
 
     def choose(traded: Traded) -> StandingDetail | None:
         return chosen(details_for(connection, submission.sender, traded.account), traded)

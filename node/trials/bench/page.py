@@ -24,7 +24,9 @@ from rich.console import Console
 
 from canonical.result import TradeStatus
 from node.base.garbage_collection import rare_collections
+from node.inbound import reader
 from node.inspection.view import View
+from node.judges import judge
 from node.network.network_file import Network
 from node.setup.settings import NodeSettings
 from node.store.sealed_days import read_store
@@ -32,11 +34,13 @@ from node.store.store import STORE_FILE, each
 from node.trade_index.file import INDEX_FILE
 from node.trade_index.index import TradeIndex
 from node.trials.bench.older_trades import copy_trades
+from node.trials.bench.one_node import processor_seconds
 from node.trials.bench.open_page import OpenPage, open_page, with_page
 from node.trials.bench.pipeline import pass_through, running
 from node.trials.bench.report import BenchFigures, figure, table
 from node.trials.bench.scene import Messages, make_scene, settings_of
 from node.trials.bench.servers import ledger_and_store, servers
+from node.trials.bench.sides import PROCESSES_MAX
 
 TODAY, QUICK_TODAY = 10_000, 50
 OLDER, QUICK_OLDER = 100_000, 200
@@ -48,9 +52,10 @@ ASKED = 9  # times each question
 SECONDS_MAX = 120.0
 _MEASURED = (
     "a node that confirms trades of one fund as fast as it can, alone and with a page that somebody has open;"
-    " processor time is that of the node's process and the page's, which also writes the index of trades,"
-    " without the nats-server and the browser"
+    " processor time is that of the node's processes and the page's, which also writes the index of"
+    " trades, without the nats-server and the browser"
 )
+_WORKERS = (judge.__name__, reader.__name__)
 _AGREED = """
     SELECT (
         SELECT time FROM main.archive
@@ -65,12 +70,13 @@ _AGREED = """
 class PageOptions(BenchFigures):
     """What to measure. older: trades of earlier days. runs: rounds, each with the page open and without it.
 
-    folder: where to keep the files meanwhile; None for the system's temporary folder. quick: to see that it
-    works.
+    processes: of the node. folder: where to keep the files meanwhile; None for the system's temporary folder.
+    quick: to see that it works.
     """
 
     older: Annotated[int, Field(ge=0, le=10_000_000)] = OLDER
     runs: Annotated[int, Field(ge=1, le=100)] = 5
+    processes: Annotated[int, Field(ge=1, le=PROCESSES_MAX)] = 1
     folder: Path | None = None
     quick: bool = False
 
@@ -79,7 +85,8 @@ class PageReport(BenchFigures):
     """All of it. Times are medians; the ratio is processor time for a message, with an open page and without.
 
     first_view: of a process that has shown nothing yet. change_seen: from when a trade is agreed on the
-    ledger until the page has it, while the node works.
+    ledger until the page has it, while the node works. page_share: the page's own processor time, to the
+    node's in the same round: the machine's speed changes it far less than the ratio.
     """
 
     measured: str
@@ -87,6 +94,7 @@ class PageReport(BenchFigures):
     open_trades: int
     older_trades: int
     runs: int
+    processes: int
     filling_seconds: float
     filling_processor_microseconds: float
     index_bytes_per_trade: int
@@ -103,6 +111,7 @@ class PageReport(BenchFigures):
     processor_ratio: float
     lowest_processor_ratio: float
     highest_processor_ratio: float
+    page_share_percent: float
     page_memory_megabytes: float
     seconds: float
 
@@ -114,12 +123,13 @@ async def measured_page(
     today, older = (QUICK_TODAY, QUICK_OLDER) if options.quick else (TODAY, options.older)
     pairs, runs = (QUICK_PAIRS, 1) if options.quick else (PAIRS, options.runs)
     scene, messages = make_scene(folder, 1), Messages(FUNDS)
-    settings, institution = settings_of(scene, folder), scene.clients[0].institution
+    settings = settings_of(scene, folder).model_copy(update={"processes": options.processes})
+    institution = scene.clients[0].institution
     paged = with_page(settings, scene.network, institution, folder / "paged")
     async with AsyncExitStack() as stack:
         server = await stack.enter_async_context(servers(folder, 1))
         ledger, store = await stack.enter_async_context(ledger_and_store(folder, server, 1))
-        link = await stack.enter_async_context(running(scene, folder, store, ledger))
+        link = await stack.enter_async_context(running(scene, folder, store, ledger, settings))
         originals = [*messages.pairs(AGREED), *messages.pairs(DIFFERING, differ=True)]
         await pass_through(link, store, originals)
         progress(f"{today + older:,} trades are written, and read for the index")
@@ -130,9 +140,9 @@ async def measured_page(
 
         async def passed(count: int) -> Passed:
             made = list(messages.pairs(count))
-            clock, processor = time.perf_counter(), time.process_time()
+            clock, processor = time.perf_counter(), _node_seconds()
             await pass_through(link, store, made)
-            return time.process_time() - processor, time.perf_counter() - clock
+            return _node_seconds() - processor, time.perf_counter() - clock
 
         await passed(pairs)  # the first messages take longer
         await asyncio.to_thread(_fill, settings, scene.network)
@@ -147,6 +157,7 @@ async def measured_page(
         "open_trades": trades * DIFFERING // len(originals),
         "older_trades": older,
         "runs": runs,
+        "processes": options.processes,
         "filling_seconds": filling_seconds,
         "filling_processor_microseconds": 1e6 * filling[0] / (trades + older),
         "index_bytes_per_trade": (settings.data_folder / INDEX_FILE).stat().st_size // (trades + older),
@@ -174,7 +185,7 @@ class _TakingTurns:
         passed: Callable[[int], Awaitable[Passed]],
         agreed: int,
     ) -> None:
-        self.alone, self.beside = list[float](), list[float]()
+        self.alone, self.beside, self.shares = list[float](), list[float](), list[float]()
         self.seconds, self.late = list[float](), list[float]()
         self._opened, self._memory = list[float](), list[float]()
         self._took: dict[str, float] = {}
@@ -202,7 +213,9 @@ class _TakingTurns:
             self._agreed += pairs
             await self._is_seen(page)
             left = await asyncio.to_thread(_fill, self._settings, self._network)  # of the index, for the page
-            self.beside.append(busy + page.processor_seconds - before + left)
+            own = page.processor_seconds - before + left
+            self.beside.append(busy + own)
+            self.shares.append(own / busy)
             self.seconds.append(seconds)
             self.late += _late(self._settings, page, agreed, pairs)
             if is_last:
@@ -223,6 +236,12 @@ class _TakingTurns:
         async with asyncio.timeout(SECONDS_MAX):
             while page.agreed != self._agreed:  # noqa: ASYNC110 - another process sees it
                 await asyncio.sleep(0.05)
+
+
+def _node_seconds() -> float:
+    """The processor time of the writer, which is this process, and of its judges and its reader."""
+    own = (seconds for name, seconds in processor_seconds().items() if name.startswith(_WORKERS))
+    return time.process_time() + sum(own)
 
 
 def _agreed(settings: NodeSettings, institution: str) -> int:
@@ -252,6 +271,7 @@ def _costs(turns: _TakingTurns, pairs: int) -> dict[str, float]:
         "processor_ratio": median(ratios),
         "lowest_processor_ratio": min(ratios),
         "highest_processor_ratio": max(ratios),
+        "page_share_percent": 100 * median(turns.shares),
     }
 
 
@@ -269,6 +289,7 @@ def print_page_report(report: PageReport, console: Console) -> None:
     for line in (
         f"processor time for a message, with the page open to without: {figure(report.processor_ratio)}"
         f" ({ratio} in {report.runs} rounds)",
+        f"the page's own processor time: {figure(report.page_share_percent)} % of the node's",
         f"seen within a second: {figure(report.changes_seen_within_a_second_percent)} % of the changes, at"
         f" {figure(report.messages_per_second)} messages a second",
         f"memory of the page's process: {figure(report.page_memory_megabytes)} MB",
