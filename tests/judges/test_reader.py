@@ -2,16 +2,19 @@
 
 import io
 from pathlib import Path
+from typing import Any
 
 import pytest
 from founding import client
 from judging import judged_by
 from memory_ledger import MemoryLedger
-from messages import fix
+from messages import fix, report
 from scene import in_folder, running, until
 
 from node.base import worker_process
 from node.inbound import reading_beside
+from node.inbound.intake import Inbound
+from node.inbound.plain import Plain
 
 AFFIRMATION = fix(
     *(("35", "AU"), ("49", "INVESTOR"), ("56", "YAKUJO"), ("34", "1"), ("52", "20261120-06:31:00.000")),
@@ -29,6 +32,33 @@ async def test_a_message_that_needs_the_store_is_answered(tmp_path: Path, monkey
         await scene.sp2.arrives("fix", AFFIRMATION)
         await until(lambda: scene.sp2.link.to("fix"))
         assert b"UNKNOWN-1" in scene.sp2.link.to("fix")[0].raw
+
+
+async def test_a_plain_message_is_rejected_where_there_is_no_room(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    """The writer has only its bytes, and names it all the same. The one before it is taken."""
+    monkeypatch.setattr(reading_beside, "WORTH_ASKING", 1)
+    scene, has_room, plain = in_folder(tmp_path, MemoryLedger()), [True], list[bool]()
+    scene.sp1.make_workers, keep = judged_by(0, reads=True), Inbound._keep
+
+    def kept(inbound: Inbound, connection: Any, read: Any) -> None:
+        inbound._accepts = lambda: has_room[0]
+        plain.extend(isinstance(item, Plain) for _, items in read for item in items)
+        keep(inbound, connection, read)
+
+    monkeypatch.setattr(Inbound, "_keep", kept)
+    async with running(scene):
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.settled()
+        has_room[0] = False
+        await scene.sp1.arrives("broker", report("B-2"))
+        await scene.settled()
+        assert plain == [True, True]
+        assert scene.sp1.rows("SELECT reference FROM refused WHERE text LIKE '%no room%'") == [("B-2",)]
+        assert scene.sp1.rows("SELECT DISTINCT reference FROM reference WHERE reference LIKE 'B-_'") == [
+            ("B-1",)
+        ]
 
 
 def test_a_node_that_is_killed_in_the_middle_of_a_word_has_ended():
