@@ -86,7 +86,7 @@ class PageReport(BenchFigures):
 
     first_view: of a process that has shown nothing yet. change_seen: from when a trade is agreed on the
     ledger until the page has it, while the node works. page_share: the page's own processor time, to the
-    node's in the same round: the machine's speed changes it far less than the ratio.
+    node's in the same round.
     """
 
     measured: str
