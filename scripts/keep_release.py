@@ -13,7 +13,6 @@ tests/released/messages/before. Their keys are thrown away with the test: they p
 import argparse
 import json
 import signal
-import socket
 import subprocess
 import sys
 import tarfile
@@ -24,6 +23,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
+
+from node.trials.ports import first_port_of_node
 
 ROOT = Path(__file__).parent.parent
 KEPT = ROOT / "tests" / "released"
@@ -77,7 +78,7 @@ class Release:
     def live(self) -> None:
         """Make the node, have it confirm trades, stop it, and leave something for its next start."""
         print(f"yakujo init, with the code of {self.code.name}")
-        self.yakujo("init", "--port", str(_free_ports(3)))
+        self.yakujo("init", "--port", str(first_port_of_node()))
         investor = self.code / "conf" / "clients" / "manager-iso20022.toml"
         (self.folder / "clients" / investor.name).write_bytes(investor.read_bytes())
         with self._running():
@@ -135,19 +136,6 @@ def _code(commit: str, folder: Path) -> Path:
 
 def _git(*arguments: str) -> bytes:
     return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, check=True).stdout
-
-
-def _free_ports(count: int) -> int:
-    """The first of `count` ports in a row that nobody listens on, below those that the tests take."""
-    for first in range(15_000, 20_000, count):
-        try:
-            for port in range(first, first + count):
-                with socket.socket() as probe:
-                    probe.bind(("127.0.0.1", port))
-        except OSError:
-            continue
-        return first
-    sys.exit("there are no free ports")
 
 
 def _until(condition: Any, what: str) -> None:

@@ -21,7 +21,6 @@ import re
 import select
 import shutil
 import signal
-import socket
 import struct
 import subprocess
 import sys
@@ -33,6 +32,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from fcntl import ioctl
 from pathlib import Path
+
+from node.trials.ports import ports_in_a_row
 
 ROOT = Path(__file__).parent.parent
 FENCE = re.compile(r"^(?:```|<!-- )(sh|text|befalls)\n(.*?)^(?:```|-->)$", re.DOTALL | re.MULTILINE)
@@ -189,7 +190,7 @@ def found(page: str, folder: Path) -> None:
     typed_in(folder, typed[:checks])
     files = {path: path.read_text() for path in folder.glob("*/node.toml")}
     shown = sorted(set(FOUNDERS_PORT.findall("".join(files.values()))))
-    first = free_ports(len(shown))
+    first = ports_in_a_row(len(shown)).start
     for path, text in files.items():
         path.write_text(FOUNDERS_PORT.sub(lambda port: str(first + shown.index(port[0])), text))
     typed_in(folder, typed[checks:])
@@ -249,7 +250,7 @@ class Screens:
 
 def play(page: str, folder: Path, *, write: bool) -> Iterator[tuple[Step, str]]:
     """Type all steps in order; give what each has printed, as the page's reader would see it."""
-    port = free_ports(3)
+    port = ports_in_a_row(3).start
     screens = Screens(folder)
     try:
         screens.run(*(f"yakujo run {path.parent.name}" for path in sorted(folder.glob("*/node.toml"))))
@@ -290,19 +291,6 @@ def typed(terminal: Terminal, step: Step, commands: str, *, write: bool) -> str:
     if code:
         raise RuntimeError(f"exit code {code} after:\n{commands}\n{seen}")
     return seen
-
-
-def free_ports(count: int) -> int:
-    """The first of so many ports in a row that nobody listens on."""
-    for first in range(26_000 + os.getpid() % 500 * 10, 32_000):
-        try:
-            for port in range(first, first + count):
-                with socket.socket() as probe:
-                    probe.bind(("127.0.0.1", port))
-        except OSError:
-            continue
-        return first
-    raise RuntimeError("no free ports")
 
 
 def move_ports(settings: Path, first: int) -> None:

@@ -3,7 +3,6 @@
 import asyncio
 import os
 import signal
-import socket
 import ssl
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
@@ -15,15 +14,14 @@ from typing import Literal
 from adapters.link import Arrival, ClientAwayError, Delivery, LargeFile, Oversized
 from adapters.links.fix.link import EngineReject, FixLink
 from adapters.links.fix.settings import FixSession
+from node.trials.ports import ports_in_a_row
 
 PATIENCE_SECONDS = 50.0
 
 
 def free_port() -> int:
-    """A port that nobody listens on now."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
+    """A port that nobody listens on, and that no other test is given."""
+    return ports_in_a_row(1).start
 
 
 def fix_text(*fields: tuple[int, str | bytes], begin: str = "FIX.4.4") -> bytes:

@@ -5,10 +5,8 @@ import json
 import logging
 import os
 import signal
-import socket
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Callable
 from contextlib import redirect_stderr, redirect_stdout
@@ -19,10 +17,10 @@ from typing import Any
 import structlog
 
 from node.commands import app
+from node.trials.ports import first_port_of_node
 
 YAKUJO = str(Path(sys.executable).with_name("yakujo"))
 PATIENCE_SECONDS = 60.0  # on a machine that others use too
-GIVEN: set[int] = set()  # ports that a test of this process may be about to take
 
 
 @dataclass(frozen=True)
@@ -58,39 +56,8 @@ def as_data(*arguments: str | Path) -> Any:
 
 
 def free_ports(count: int) -> int:
-    """The first of `count` ports in a row that nobody listens on.
-
-    They are below those that the system gives out, and that demos and drills take, which may run beside.
-    """
-    begin = os.getpid() * 7_417 % 4_000  # processes of tests run side by side: each looks elsewhere
-    for first in (10_000 + (begin + step) % 4_000 for step in range(4_000)):
-        if not GIVEN.isdisjoint(range(first, first + count)):
-            continue
-        try:
-            for port in range(first, first + count):
-                with socket.socket() as probe:
-                    probe.bind(("127.0.0.1", port))
-        except OSError:
-            continue
-        if all(map(_is_mine, range(first, first + count))):
-            GIVEN.update(range(first, first + count))
-            return first
-    raise AssertionError("no free ports")
-
-
-def _is_mine(port: int) -> bool:
-    """Whether no other process of tests has taken a port and lives: it may listen there later."""
-    taken = Path(tempfile.gettempdir(), "yakujo-test-ports", str(port))
-    taken.parent.mkdir(exist_ok=True)
-    try:
-        with taken.open("x") as file:
-            file.write(str(os.getpid()))
-    except FileExistsError:
-        owner = taken.read_text()
-        if owner and owner != str(os.getpid()) and Path("/proc", owner).exists():
-            return False
-        taken.write_text(str(os.getpid()))
-    return True
+    """The first of `count` ports in a row that nobody listens on, and that no other test is given."""
+    return first_port_of_node(count)
 
 
 def until(condition: Callable[[], object], seconds: float = PATIENCE_SECONDS) -> None:

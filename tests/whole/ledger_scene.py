@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import json
 import os
-import socket
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -16,30 +15,22 @@ from node.ledger.ledger import LedgerUnavailableError
 from node.nats.config import ServerSettings
 from node.nats.jetstream import JetStreamLedger, LedgerSettings
 from node.nats.server import EmbeddedServer
+from node.trials.ports import ports_in_a_row
 
 STREAM = "LEDGER"
 CLUSTER_SECRET = "0123456789abcdef"
 PATIENCE_SECONDS = 50  # a test that takes longer hangs
 
 
-def free_ports(count: int) -> list[int]:
-    """Ports of this host that nobody uses now."""
-    with contextlib.ExitStack() as stack:
-        sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
-        for each in sockets:
-            each.bind(("127.0.0.1", 0))
-        return [each.getsockname()[1] for each in sockets]
-
-
 def single_settings(directory: Path) -> ServerSettings:
     """A network of one member."""
-    client, cluster, monitor = free_ports(3)
+    client, cluster, monitor = ports_in_a_row(3)
     return ServerSettings("sp1", directory / "sp1", client, cluster, monitor, "test", CLUSTER_SECRET)
 
 
 def cluster_settings(directory: Path) -> list[ServerSettings]:
     """A network of three members on this host."""
-    ports = free_ports(9)
+    ports = ports_in_a_row(9)
     routes = tuple(f"127.0.0.1:{port}" for port in ports[3:6])
     return [
         ServerSettings(

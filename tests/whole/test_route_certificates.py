@@ -7,13 +7,14 @@ from dataclasses import replace
 from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from ledger_scene import CLUSTER_SECRET, PATIENCE_SECONDS, cluster_settings, free_ports, raw_client
+from ledger_scene import CLUSTER_SECRET, PATIENCE_SECONDS, cluster_settings, raw_client
 from nats.aio.client import Client
 from nats.aio.subscription import Subscription
 
 from node.nats.monitoring import monitored
 from node.nats.route_certificates import RouteFiles
 from node.nats.server import EmbeddedServer
+from node.trials.ports import ports_in_a_row
 
 SAID = b"nobody reads this on its way"
 
@@ -24,7 +25,7 @@ async def test_members_alone_get_in_and_nobody_reads_what_they_say(tmp_path: Pat
     Letting it in ends no connection; a member is known by its old key while the new one is being voted for.
     """
     first, second, third = cluster_settings(tmp_path)
-    heard, port = bytearray(), free_ports(1)[0]
+    heard, port = bytearray(), ports_in_a_row(1)[0]
     relay = await asyncio.start_server(_relay(first.cluster_port, heard), "127.0.0.1", port)
     first = replace(first, routes=("127.0.0.1:1",))
     second = replace(second, routes=(f"127.0.0.1:{port}",))

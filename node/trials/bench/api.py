@@ -29,7 +29,8 @@ from node.store.store import Store, each
 from node.trials.bench.pipeline import pass_through, running
 from node.trials.bench.report import BenchFigures, figure, table
 from node.trials.bench.scene import BenchNetwork, Messages, make_scene, settings_of
-from node.trials.bench.servers import free_ports, ledger_and_store, servers
+from node.trials.bench.servers import ledger_and_store, servers
+from node.trials.ports import ports_in_a_row
 
 TRADES, QUICK_TRADES = 200, 10
 REQUESTS, QUICK_REQUESTS = 50, 3
@@ -157,7 +158,7 @@ def _figures(path: str, times: list[tuple[float, float]]) -> PathFigures:
 @asynccontextmanager
 async def _node(folder: Path, trades: int) -> AsyncIterator[tuple[_Client, _Client, str]]:
     """A node that has confirmed so many trades; two clients of it, and a trade of both."""
-    scene, (port,) = make_scene(folder, 1), free_ports(1)
+    scene, (port,) = make_scene(folder, 1), ports_in_a_row(1)
     clients = [_Client(port, new_token()) for _ in scene.clients]
     async with AsyncExitStack() as stack:
         server = await stack.enter_async_context(servers(folder, 1))

@@ -28,7 +28,7 @@ from node.setup.node_folder import NODE_FILE, write_node, write_tree
 from node.setup.page_settings import PageSettings
 from node.setup.settings import NodeSettings, load_settings
 from node.trials.bench.browser import HOST, SECONDS_MAX, ask
-from node.trials.bench.servers import free_ports
+from node.trials.ports import ports_in_a_row
 
 READER = "reader"
 STOP_SECONDS_MAX = 3.0
@@ -74,7 +74,7 @@ class OpenPage:
 
 def with_page(settings: NodeSettings, network: Network, institution: str, folder: Path) -> NodeSettings:
     """The settings of a node with a page, in a folder; one person of an institution may sign in."""
-    (port,) = free_ports(1)
+    (port,) = ports_in_a_row(1)
     paged = settings.model_copy(update={"page": PageSettings(port=port)})
     (folder / "keys").mkdir(parents=True)
     write_node(folder, network, paged, "")

@@ -1,8 +1,7 @@
 """The nats-servers of all members on this machine, as their daemons run them, and a ledger on them."""
 
-import socket
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, ExitStack, asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 from pathlib import Path
 
 from node.nats.config import ServerSettings
@@ -11,6 +10,7 @@ from node.nats.server import EmbeddedServer
 from node.setup.data_folder import STREAM
 from node.store.store import STORE_FILE, Store
 from node.trials.bench.scene import SP
+from node.trials.ports import ports_in_a_row
 
 _CLUSTER_SECRET = "only-for-a-trial-network"  # noqa: S105 - guards a cluster on loopback that lives for a minute
 
@@ -18,7 +18,7 @@ _CLUSTER_SECRET = "only-for-a-trial-network"  # noqa: S105 - guards a cluster on
 @asynccontextmanager
 async def servers(folder: Path, members: int) -> AsyncIterator[EmbeddedServer]:
     """Run them below `folder`; the one of the measured node."""
-    ports = free_ports(3 * members)
+    ports = ports_in_a_row(3 * members)
     routes = [f"127.0.0.1:{port}" for port in ports[2::3]]
     made = [
         EmbeddedServer(
@@ -56,12 +56,3 @@ async def ledger_and_store(
     )
     async with JetStreamLedger(settings) as ledger, Store(folder / SP / STORE_FILE) as store:
         yield ledger, store
-
-
-def free_ports(count: int) -> list[int]:
-    """Ports that nobody uses now."""
-    with ExitStack() as stack:
-        sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
-        for each in sockets:
-            each.bind(("127.0.0.1", 0))
-        return [each.getsockname()[1] for each in sockets]

@@ -6,11 +6,8 @@ Each provider gets free ports of this machine.
 """
 
 import secrets
-import socket
 from collections.abc import Iterable, Mapping
-from contextlib import ExitStack, suppress
 from pathlib import Path
-from random import SystemRandom
 from typing import Any, Final
 
 import tomli_w
@@ -50,10 +47,10 @@ from node.trials.demo.market import (
     plan,
 )
 from node.trials.demo.providers import Provider
+from node.trials.ports import ports_in_a_row
 
 POLL_SECONDS: Final = 0.2
 PORTS_PER_PROVIDER: Final = 7
-PORTS: Final = range(15_000, 32_000)
 
 
 def prepare(
@@ -249,16 +246,5 @@ def folder_link(firm: Firm, provider: Provider, extension: str) -> FolderLinkSet
 
 
 def free_ports() -> dict[str, list[int]]:
-    """Ports that nobody uses now, by provider, all different: each is held until all are found.
-
-    They are none of those that the system gives to outgoing connections: one could be taken before the start.
-    """
-    candidates = iter(SystemRandom().sample(PORTS, len(PORTS)))
-    found: list[int] = []
-    with ExitStack() as stack:
-        while len(found) < len(PROVIDERS) * PORTS_PER_PROVIDER:
-            holder, port = stack.enter_context(socket.socket()), next(candidates)
-            with suppress(OSError):
-                holder.bind(("127.0.0.1", port))
-                found.append(port)
-    return {sp: found[at :: len(PROVIDERS)] for at, sp in enumerate(PROVIDERS)}
+    """Ports that nobody uses, by provider."""
+    return {sp: list(ports_in_a_row(PORTS_PER_PROVIDER)) for sp in PROVIDERS}

@@ -1,0 +1,76 @@
+"""Ports of this machine for a trial, which are still free when its servers start, or start again."""
+
+import errno
+import fcntl
+import os
+import socket
+import tempfile
+import threading
+from contextlib import suppress
+from functools import cache
+from pathlib import Path
+from secrets import randbelow
+from typing import Final
+
+from node.setup.trial import page_port
+
+PORTS: Final = range(16_000, 32_000)
+"""Below those that systems give to outgoing connections, and above those of `yakujo init`."""
+
+_given: Final[set[int]] = set()  # the locks of a process do not keep out the process itself
+_one_at_a_time: Final = threading.Lock()
+
+
+def ports_in_a_row(count: int, among: range = PORTS) -> range:
+    """So many ports that nobody uses. No other trial is given one of them until this process ends."""
+    firsts = range(among.start, among.stop - count + 1)
+    begin = randbelow(len(firsts))  # so that trials of different users seldom meet, too
+    with _one_at_a_time:
+        for step in range(len(firsts)):
+            first = firsts[(begin + step) % len(firsts)]
+            row = range(first, first + count)
+            if _given.isdisjoint(row) and all(map(_is_unused, row)) and _claim(row):
+                _given.update(row)
+                return row
+    raise OSError(errno.EADDRINUSE, f"no {count} ports in a row are free from {among[0]} to {among[-1]}")
+
+
+def first_port_of_node(count: int = 3) -> int:
+    """For `yakujo init --port`: the first of so many in a row. That of the node's page is claimed too."""
+    while True:
+        first = ports_in_a_row(count).start
+        page = page_port(first)
+        if page in PORTS:
+            with suppress(OSError):  # it is taken
+                ports_in_a_row(1, range(page, page + 1))
+                return first
+
+
+def _is_unused(port: int) -> bool:
+    with socket.socket() as probe:
+        try:
+            probe.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+    return True
+
+
+def _claim(row: range) -> bool:
+    """Whether the ports are this process's now. The system frees its locks however the process ends."""
+    try:
+        fcntl.lockf(_claims(), fcntl.LOCK_EX | fcntl.LOCK_NB, len(row), row.start)
+    except (BlockingIOError, PermissionError):
+        return False
+    return True
+
+
+@cache
+def _claims() -> int:
+    """An empty file that all trials of a user have open: to lock its byte N is to claim port N."""
+    path = Path(tempfile.gettempdir(), f"yakujo-trial-ports-{os.getuid()}")
+    try:
+        return os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+    except OSError:  # somebody else has taken the name: the trial runs, and its claims bind nobody
+        descriptor, own = tempfile.mkstemp()
+        Path(own).unlink()
+        return descriptor
