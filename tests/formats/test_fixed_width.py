@@ -105,14 +105,31 @@ def test_a_wrong_field_is_told_with_its_record(codec: FixedWidth):
     assert [(one.field, one.value, one.line) for one in message.problems] == [("quantity", "0000200OO", 2)]
 
 
-@pytest.mark.parametrize("text", ["0028455 ", " 0028455", "002 8455"])
-def test_a_number_that_has_moved_is_no_number(text: str):
+def prices(*cells: str, encoding: str = "cp932") -> list[str]:
+    """What a file says that has these prices, or what is wrong with each."""
+    fields = [{"name": "price", "bytes": 8, "kind": "number", "decimals": 2}]
+    records = [{"role": "detail", "fields": fields}]
+    layout = FixedWidthLayout(name="prices", record_bytes=8, encoding=encoding, records=records)
+    found = FixedWidth(layout).decode("".join(cells).encode(encoding))
+    return [" ".join(each.text for each in one.problems) or one.fields["price"] for one in found]
+
+
+@pytest.mark.parametrize("encoding", ["cp932", "cp037"])
+@pytest.mark.parametrize("text", ["0028455 ", " 0028455", "002 8455", "002 845 "])
+def test_a_number_that_has_moved_is_no_number(text: str, encoding: str):
     """An editor has taken a character out before it, or put one in, and cut or filled up the record."""
-    kind = FieldOfRecord(name="price", bytes=8, kind="number", decimals=2)
-    with pytest.raises(ValueError, match="a character is missing, or one too many"):
-        said(text.encode(), kind, "cp932")
-    assert said(b"     050", kind, "cp932") == "0.5"
-    assert said(b"284550  ", kind, "cp932") == "2845.5"
+    assert prices(text, "00284550", "     050", "284550  ", encoding=encoding) == [
+        "Zeros and spaces in one number: before it a character is missing, or one too many.",
+        *("2845.5", "0.5", "2845.5"),
+    ]
+
+
+@pytest.mark.parametrize("encoding", ["cp932", "cp037"])
+@pytest.mark.parametrize(("plus", "minus"), [(" 0284550", "-0284550"), ("0284550 ", "0284550-")])
+def test_a_space_in_the_place_of_a_sign_is_a_plus(plus: str, minus: str, encoding: str):
+    """So COBOL writes `-9(7)` and `9(7)-`."""
+    assert prices(plus, encoding=encoding) == ["2845.5"]
+    assert prices(plus, minus, plus, encoding=encoding) == ["2845.5", "-2845.5", "2845.5"]
 
 
 NUMBERS = st.decimals(-(10**9), 10**9, places=2)

@@ -20,6 +20,7 @@ from typing import Final
 from adapters.format import Decoded, Fields
 from adapters.formats.fixed_width.ebcdic import decoded, encoded
 from adapters.formats.fixed_width.layout import LINE, ROWS, FieldOfRecord, FixedWidthLayout, Record, Role
+from adapters.formats.fixed_width.moved import MOVED, moved
 from adapters.formats.fixed_width.values import said, written
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
 
@@ -34,6 +35,7 @@ _MARKS: Final = (
     (codecs.BOM_UTF16_BE, "utf-16"),
 )
 _BODY: Final = ("parent", "detail")
+_DIGITS: Final = ("number", "zoned")
 
 
 @dataclass(slots=True)
@@ -74,8 +76,7 @@ class FixedWidth:
     def decode(self, raw: bytes) -> tuple[Decoded, ...]:
         """A message for each detail or group of details; one without fields where the file is refused."""
         try:
-            records = [self._read(record, number) for number, record in enumerate(self._cut(raw), start=1)]
-            return tuple(self._messages(records))
+            return tuple(self._messages(self._read_all(self._cut(raw), 1)))
         except RecordsRefusedError as refused:
             return (Decoded(self._layout.name, {}, (refused.problem,)),)
 
@@ -97,7 +98,7 @@ class FixedWidth:
             for name, value in self._bytes(record, fields)[1]
         ]
 
-    def _cut(self, raw: bytes) -> Iterable[bytes]:
+    def _cut(self, raw: bytes) -> list[bytes]:
         """The records. Raises RecordsRefusedError where they cannot be told apart."""
         layout, size = self._layout, self._layout.record_bytes
         if len(raw) > layout.bytes_max:
@@ -153,6 +154,17 @@ class FixedWidth:
                 return [raw[at : at + size] for at in starts]
         return None
 
+    def _read_all(self, records: Sequence[bytes], first: int) -> list[RecordRead]:
+        """Records that follow one another. first: the number of the first."""
+        reads = [self._read(record, number) for number, record in enumerate(records, start=first)]
+        for role, places in self._places.items():
+            alike = [at for at, read in enumerate(reads) if read.role == role]
+            for kind, start in (place for place in places if place[0].kind in _DIGITS):
+                cells = [records[at][start : start + kind.bytes] for at in alike]
+                for place in moved(cells, kind, self._layout.encoding):
+                    self._spoil(reads[alike[place]], kind, cells[place], MOVED)
+        return reads
+
     def _read(self, record: bytes, number: int) -> RecordRead:
         role = self._role_of(record)
         if role is None:
@@ -165,12 +177,16 @@ class FixedWidth:
             try:
                 read.fields[kind.name] = said(raw, kind, self._layout.encoding)
             except ValueError as error:
-                shown = shortened(_shown(raw, kind, self._layout.encoding))
-                read.fields[kind.name] = shown
-                text = f"{error}".capitalize() + "."
-                found = Problem(field=kind.name, value=shown, rule=Rule.MALFORMED, text=text, line=number)
-                read.problems.append(found)
+                self._spoil(read, kind, raw, f"{error}")
         return read
+
+    def _spoil(self, read: RecordRead, kind: FieldOfRecord, raw: bytes, why: str) -> None:
+        """Note that a field of a record is wrong, unless that is known."""
+        read.fields[kind.name] = shown = shortened(_shown(raw, kind, self._layout.encoding))
+        if all(problem.field != kind.name for problem in read.problems):
+            text = why.capitalize() + "."
+            found = Problem(field=kind.name, value=shown, rule=Rule.MALFORMED, text=text, line=read.number)
+            read.problems.append(found)
 
     def _role_of(self, record: bytes) -> Role | None:
         for role, start in self._starts.items():

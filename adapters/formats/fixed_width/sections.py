@@ -61,9 +61,7 @@ class SectionedFixedWidth(FixedWidth):
         try:
             known = _RecordFacts.model_validate(section.known)
             starts = range(0, len(raw), size + known.between)
-            records = [
-                self._read(raw[at : at + size], n) for n, at in enumerate(starts, start=section.line + 1)
-            ]
+            records = self._read_all([raw[at : at + size] for at in starts], section.line + 1)
             around: dict[Role, RecordRead] = {
                 role: RecordRead(0, role, dict(fields)) for role, fields in known.around.items()
             }

@@ -9,6 +9,7 @@ from typing import Final
 
 from adapters.formats.fixed_width.ebcdic import IN, OUT, decoded, encoded
 from adapters.formats.fixed_width.layout import FieldOfRecord
+from adapters.formats.fixed_width.moved import MOVED
 
 OVERFLOW: Final = "*"
 """Fills a field that is too narrow for what it has to say, as COBOL does: half a number would be another."""
@@ -16,7 +17,7 @@ OVERFLOW: Final = "*"
 _TEXTS: Final = ("text", "double")
 _WIDE: Final = {code: code + 0xFEE0 for code in range(0x21, 0x7F)} | {0x20: 0x3000}
 _SIGNED: Final = re.compile(r"(?P<sign>[+-]?)(?P<digits>[0-9]+)(?P<behind>[+-]?)")
-_MOVED: Final = re.compile(r"[0-9] +[0-9]")
+_TORN: Final = re.compile(r"[0-9] +[0-9]")
 _PLUS: Final = "{ABCDEFGHI"
 _MINUS: Final = "}JKLMNOPQR"
 _MINUS_OF_COPIES: Final = "pqrstuvwxy"  # of COBOL on other machines than mainframes
@@ -35,11 +36,11 @@ def said(raw: bytes, kind: FieldOfRecord, encoding: str) -> str:
         text = decoded(OUT + raw + IN if kind.kind == "double" else raw, encoding)
     except UnicodeDecodeError:
         raise ValueError(f"bytes that are no {encoding}: write the field in that") from None
-    whole, text = text, text.strip(" \u3000\0")
+    text = text.strip(" \u3000\0")
     if kind.kind in _TEXTS or not text:
         return text
-    if _MOVED.search(text) or (len(text) < len(whole) and text[0] == "0" and len(text) > kind.decimals + 1):
-        raise ValueError("zeros and spaces in one number: before it a character is missing, or one too many")
+    if _TORN.search(text):
+        raise ValueError(MOVED)
     return _pointed(*(_zoned(text) if kind.kind == "zoned" else _signed(text)), kind.decimals)
 
 

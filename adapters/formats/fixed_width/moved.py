@@ -1,0 +1,25 @@
+"""Numbers that an editor has moved by a character, so that they say a tenth, or a digit of the next field.
+
+Such a number has zeros before it and a space at one end. So has every number of a program that writes a space
+for plus, as COBOL's `-9(7)` and `9(7)-` do. The other records of the file tell the two apart.
+"""
+
+from collections.abc import Sequence
+from typing import Final
+
+from adapters.formats.fixed_width.ebcdic import encoded
+from adapters.formats.fixed_width.layout import FieldOfRecord
+
+MOVED: Final = "zeros and spaces in one number: before it a character is missing, or one too many"
+
+
+def moved(cells: Sequence[bytes], kind: FieldOfRecord, encoding: str) -> list[int]:
+    """The places of the numbers that have moved. cells: the bytes of one field, in each record."""
+    space, zero, no_digits = (encoded(each, encoding) for each in (" ", "0", " +-"))
+    spaced = [
+        at
+        for at, cell in enumerate(cells)
+        if kind.decimals + 1 < len(bare := cell.strip(space)) < len(cell) and bare.startswith(zero)
+    ]
+    is_filled = (cell.startswith(zero) and cell[-1] not in no_digits for cell in cells)
+    return spaced if spaced and any(is_filled) else []
