@@ -8,9 +8,10 @@ from collections.abc import AsyncIterator, Iterator
 
 import pytest
 import pytest_asyncio
-from fix_peers import BareClient, Inbox, free_port, running, session, until, value
+from fix_peers import BareClient, Inbox, fix_text, free_port, running, session, until, value
 
 from adapters.links.fix.link import FixLink
+from adapters.links.fix.missing_numbers import MissingNumbers
 
 pytest.importorskip("quickfix")
 pytestmark = pytest.mark.asyncio(loop_scope="module")
@@ -257,3 +258,11 @@ async def test_a_dead_connection_keeps_nobody_out(client: Client) -> None:
     again.write(again.framed("8", (17, "B")))
     await until(lambda: client.stored() == ["A", "B"])
     await again.close()
+
+
+async def test_a_gap_fill_whose_number_is_none_fills_nothing() -> None:
+    """Python refuses to read thousands of digits, and that must not end the link."""
+    missing = MissingNumbers()
+    missing.asked(range(2, 4))
+    assert missing.came(fix_text((35, "4"), (34, "2"), GAP_FILL, (36, "9" * 5_000)), 2) == ()
+    assert missing.came(fix_text((35, "4"), (34, "2"), GAP_FILL, (36, "4")), 2) == (range(2, 4),)

@@ -4,6 +4,7 @@ An engine that keeps its messages sends them again, and leaves out only its hear
 keeps none leaves out all (123=Y): what was in them is lost, unless a person asks the client for it.
 """
 
+import re
 import time
 from collections.abc import Sequence
 
@@ -11,6 +12,7 @@ from adapters.links.fix.reading import ADMINISTRATIVE, message_type, value_in
 
 TOLD_SECONDS = 24 * 3600.0
 _RANGES_TOLD = 5
+_NUMBER = re.compile(r"[0-9]{1,18}")
 
 Numbers = tuple[range, ...]
 
@@ -35,7 +37,7 @@ class MissingNumbers:
         kind = message_type(message)
         if kind == b"4" and value_in(message, 123) == "Y":
             following = value_in(message, 36)
-            end = int(following) if following.isdecimal() else number
+            end = int(following) if _NUMBER.fullmatch(following) else number
             self._left_out += self._take(range(number, end))
         else:
             found = self._take(range(number, number + 1))
