@@ -3,7 +3,6 @@
 import sqlite3
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import count
-from typing import Any
 
 from pydantic import ValidationError
 
@@ -11,16 +10,13 @@ from adapters.mapping.paths import Tree
 from canonical.message import Message
 from canonical.submission import SUBMISSION, Submission
 from canonical.trade import BlockFigures
+from node.history.on_its_way import waiting_with
 from node.store.store import each
 
 _SAID = (
     "SELECT submission, position FROM said WHERE position IN ("
     "SELECT position FROM reference WHERE reference = ? AND sender = ?)"
     " AND fault IS NULL ORDER BY position DESC"
-)
-_QUEUED = (
-    "SELECT CAST(body AS TEXT) FROM outbox WHERE kind = 'submission'"
-    " AND instr(body, CAST(? AS BLOB)) AND sender = ? ORDER BY id DESC"
 )
 _LISTS = ("allocations", "funds")
 
@@ -39,20 +35,26 @@ def said_with(
 def said_on_its_way(
     connection: sqlite3.Connection, reference: str, sender: str, like: Message | None = None
 ) -> Iterator[tuple[Message, ...]]:
-    """The same of what waits for its place on the ledger. It may only hold the reference somewhere."""
-    yield from _between(like, each(connection, _QUEUED, reference, sender))
+    """The same of what waits for its place on the ledger. It may also speak of another by the reference."""
+    yield from _between(like, waiting_with(connection, sender, reference))
 
 
 def said_on_ledger(
     connection: sqlite3.Connection, reference: str, sender: str, like: Message | None = None
 ) -> Iterator[tuple[Message, ...]]:
     """The same of what has its place on the ledger."""
-    yield from _between(like, each(connection, _SAID, reference, sender))
+    rows = each(connection, _SAID, reference, sender)
+    yield from _between(like, (SUBMISSION.validate_json(text).messages for text, _ in rows))
 
 
-def _between(like: Message | None, submissions: Iterable[tuple[Any, ...]]) -> Iterator[tuple[Message, ...]]:
-    for text, *_ in submissions:
-        messages = SUBMISSION.validate_json(text).messages
+def waits_as(connection: sqlite3.Connection, reference: str, sender: str) -> Iterator[Message]:
+    """The messages of an institution's that wait for their place on the ledger, and have this reference."""
+    waiting = waiting_with(connection, sender, reference)
+    return (message for messages in waiting for message in messages if message.reference == reference)
+
+
+def _between(like: Message | None, said: Iterable[tuple[Message, ...]]) -> Iterator[tuple[Message, ...]]:
+    for messages in said:
         if like is None or has_same_sides(like, messages[0]):
             yield messages
 

@@ -10,14 +10,10 @@ from canonical.identifiers import LinkKind
 from canonical.message import Role
 from canonical.submission import Submission
 from canonical.trade import Allocation, FundFigures
+from node.history.on_its_way import is_cancelling
 from node.history.sides import funds_in, sides_linked
-from node.store.store import each
 
 _OWN_BLOCK = {Role.BROKER: LinkKind.BROKER_BLOCK, Role.INVESTOR: LinkKind.INVESTOR_BLOCK}
-_CANCELS = (
-    "SELECT 1 FROM outbox WHERE kind = 'submission' AND sender = ?"
-    " AND instr(body, CAST('\"cancellation\"' AS BLOB)) LIMIT 1"
-)
 
 
 def said_elsewhere(connection: sqlite3.Connection, submission: Submission, account: str) -> str | None:
@@ -37,7 +33,7 @@ def fund_corrected(connection: sqlite3.Connection, submission: Submission) -> tu
     terms = getattr(submission.messages[0], "terms", None)
     if not parts or terms is None or len({part.account for part in parts}) > 1:
         return None
-    if each(connection, _CANCELS, submission.sender):
+    if is_cancelling(connection, submission.sender):
         return None
     for half, line, name in _lines(connection, submission):
         is_same_deal = (half.terms.trade_date, half.terms.side) == (terms.trade_date, terms.side)

@@ -36,11 +36,12 @@ _read: defaultdict[_Inode, list[int]] = defaultdict(list)  # descriptors that wa
 class Connection(sqlite3.Connection):
     """A connection that is counted until it is closed. One that nobody closes keeps descriptors open.
 
-    beside: closes what the connection has opened itself.
+    beside: closes what the connection has opened itself. is_writer: it is that of the store's one writer.
     """
 
     store: _Inode | None = None
     beside: Callable[[], None] | None = None
+    is_writer: bool = False
 
     def close(self) -> None:
         """Close it, and after the last one of its store what was read as bytes."""

@@ -108,6 +108,7 @@ def open_store(path: Path, progress: Progress = no_progress) -> sqlite3.Connecti
             path.touch(mode=0o600, exist_ok=True)
             is_sealed = _check_files(path, progress)
             connection = stack.enter_context(closing(connect(path)))
+            connection.is_writer = True
             connection.execute(f"PRAGMA cache_size = -{CACHE_KIB}")
             version = _version_of(connection, path)
             if version and not is_sealed:

@@ -15,17 +15,12 @@ from canonical.contracts.matching.v1.lines import account_key
 from canonical.contracts.matching.v1.records import Half, relationship
 from canonical.identifiers import Link, LinkKind
 from canonical.message import Cancellation, Confirmation, ExecutionNotice, Message
-from canonical.submission import SUBMISSION, Submission
+from canonical.submission import Submission
 from canonical.trade import BlockFigures
-from node.history.by_reference import has_funds, said_with
+from node.history.by_reference import has_funds, has_same_sides, said_with
+from node.history.on_its_way import waiting_with
 from node.history.sides import funds_in
 from node.inbound.steps.block_names import halves_called
-from node.store.store import each
-
-_ON_THE_WAY = (
-    "SELECT body FROM outbox WHERE kind = 'submission' AND broker = ? AND investor = ?"
-    " AND (instr(body, ?) OR instr(body, CAST('\"cancellation\"' AS BLOB))) ORDER BY id"
-)
 
 
 class ConfirmedFund(NamedTuple):
@@ -134,9 +129,11 @@ def _with_those_on_the_way(
     connection: sqlite3.Connection, notice: ExecutionNotice, block: Link, known: list[ConfirmedFund]
 ) -> list[ConfirmedFund]:
     """What is confirmed of a block once the ledger has all that waits for its place there."""
-    of_pair = (notice.broker.lei, notice.investor.lei, block.value.encode())
-    for (body,) in each(connection, _ON_THE_WAY, *of_pair):
-        for said in SUBMISSION.validate_json(body).messages:
+    broker = notice.broker.lei or ""
+    of_block = (said for messages in waiting_with(connection, broker, block.value) for said in messages)
+    names = {*(fund.reference for fund in known), *(said.reference for said in of_block)}
+    for messages in reversed([*waiting_with(connection, broker, block.value, *names)]):
+        for said in messages if has_same_sides(notice, messages[0]) else ():
             if isinstance(said, Cancellation):
                 known = [fund for fund in known if fund.reference != said.cancels]
             elif block in said.links:

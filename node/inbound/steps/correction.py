@@ -16,7 +16,7 @@ from canonical.trade import Allocation, FundFigures
 from node.clients.client import Client
 from node.clients.parsing import Item, Parser, Ready, UnresolvedMessage, reference_of
 from node.clients.refusals import DirectReply
-from node.history.by_reference import said_with
+from node.history.by_reference import said_with, waits_as
 from node.history.fate import Fate, answered_alone, answered_earlier, withdraw_consent
 from node.inbound.gathering import CancellationRequest
 from node.store.store import each
@@ -25,11 +25,6 @@ _KNOWN = "SELECT 1 FROM reference WHERE reference = ? AND sender = ?"
 _ACCEPTED = (
     "SELECT 1 FROM reference WHERE reference = ? AND sender = ? AND NOT EXISTS"
     " (SELECT 1 FROM outcome WHERE outcome.position = reference.position AND kind = 'rejection')"
-)
-_ON_ITS_WAY = (
-    "SELECT 1 FROM outbox WHERE kind = 'submission' AND EXISTS"
-    " (SELECT 1 FROM json_each(CAST(body AS TEXT), '$.messages')"
-    " WHERE json_extract(value, '$.reference') = ?) AND sender = ?"
 )
 
 
@@ -55,12 +50,13 @@ def without_rejected_references(
 
 def is_known(connection: sqlite3.Connection, reference: str, sender: str) -> bool:
     """Whether something with this reference is on the ledger, or on its way there."""
-    return any(each(connection, query, reference, sender) for query in (_KNOWN, _ON_ITS_WAY))
+    return bool(each(connection, _KNOWN, reference, sender)) or any(waits_as(connection, reference, sender))
 
 
 def _stands(connection: sqlite3.Connection, reference: str, sender: str) -> bool:
     """Whether something with this reference is on the ledger and was accepted there, or is on its way."""
-    return any(each(connection, query, reference, sender) for query in (_ACCEPTED, _ON_ITS_WAY))
+    is_accepted = bool(each(connection, _ACCEPTED, reference, sender))
+    return is_accepted or any(waits_as(connection, reference, sender))
 
 
 def one_fund_of_block(

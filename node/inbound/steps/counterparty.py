@@ -5,7 +5,7 @@ block or its own message about the trade is understood where that leads to one m
 """
 
 import sqlite3
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -19,7 +19,7 @@ from canonical.message import Affirmation, Confirmation, Kind, Message, Role, wh
 from canonical.problems import Problem, Rule, shortened
 from canonical.submission import SUBMISSION, Submission
 from node.clients.parsing import text_at
-from node.history.by_reference import said_on_ledger
+from node.history.by_reference import said_on_ledger, waits_as
 from node.history.short_references import meant_by
 from node.history.sides import side, sides_linked, sides_of
 from node.inbound.steps.own_fund import by_own_name, with_own_fund
@@ -32,12 +32,6 @@ _IN_SHORT_TO = "SELECT DISTINCT reference, sender FROM reference WHERE short = ?
 _IN_SHORT_BY = "SELECT DISTINCT reference, counterparty FROM reference WHERE short = ? AND sender = ?"
 _BY_ALIAS_TO = "sender FROM reference WHERE counterparty = ? AND"
 _BY_ALIAS_BY = "counterparty FROM reference WHERE sender = ? AND"
-# What has no place in the ledger yet: a file may take back what stands before it in the same file.
-_WAITING = (
-    "SELECT DISTINCT {other} FROM outbox WHERE kind = 'submission' AND EXISTS"
-    " (SELECT 1 FROM json_each(CAST(body AS TEXT), '$.messages')"
-    " WHERE json_extract(value, '$.reference') = ?) AND sender = ?"
-)
 _ANSWERED = (Kind.CONFIRMATION, Kind.ALLOCATION_INSTRUCTION)
 _OTHER = {Role.BROKER: "investor", Role.INVESTOR: "broker"}
 
@@ -71,14 +65,13 @@ def counterparty_of(
         return FoundCounterparty(
             lei, with_own_fund(connection, own, lei, (text_at(whole, MEANT), ours), whole)
         )
-    waiting = _WAITING.format(other=_OTHER[own.role])
     places = (
-        (mapping.looks_up, (_SENT_TO,), (_IN_SHORT_TO, _BY_ALIAS_TO)),
-        (mapping.looks_up_own or mapping.party_of, (_SENT_BY, waiting), (_IN_SHORT_BY, _BY_ALIAS_BY)),
+        (mapping.looks_up, _sent_to, (_IN_SHORT_TO, _BY_ALIAS_TO)),
+        (mapping.looks_up_own or mapping.party_of, _sent_by, (_IN_SHORT_BY, _BY_ALIAS_BY)),
     )
-    for at, queries, shorter in places:
+    for at, whose, shorter in places:
         reference = text_at(decoded, at) if at else ""
-        found = _messages_meant(connection, own, reference, queries, shorter) if reference else set()
+        found = _messages_meant(connection, own, reference, whose, shorter) if reference else set()
         if len(found) == 1:
             ((full, lei),) = found
             fields = decoded.fields if full == reference else _in_full(decoded, at, full)
@@ -140,11 +133,23 @@ def _sides_named(
             yield from sides_linked(connection, between, kind, value)
 
 
+def _sent_to(connection: sqlite3.Connection, own: Institution, reference: str) -> list[str]:
+    """The LEIs of those that have sent an institution something with a reference."""
+    return [lei for (lei,) in each(connection, _SENT_TO, reference, own.lei)]
+
+
+def _sent_by(connection: sqlite3.Connection, own: Institution, reference: str) -> list[str]:
+    """Those to whom it has. Also by what waits: a file may take back what stands before it in that file."""
+    waiting = waits_as(connection, reference, own.lei)
+    others = [(said.investor if own.role is Role.BROKER else said.broker).lei or "" for said in waiting]
+    return [*others, *(lei for (lei,) in each(connection, _SENT_BY, reference, own.lei))]
+
+
 def _messages_meant(
     connection: sqlite3.Connection,
     own: Institution,
     reference: str,
-    queries: tuple[str, ...],
+    whose: Callable[[sqlite3.Connection, Institution, str], list[str]],
     shorter: tuple[str, str],
 ) -> set[tuple[str, str]]:
     """What a reference may mean, in full, and whose it is: as it stands, in short, and as an alias."""
@@ -152,9 +157,7 @@ def _messages_meant(
     found: set[tuple[str, str]] = set()
     for name in dict.fromkeys((reference, whole_reference(reference)[0])):
         if not found:
-            found = {
-                (reference, lei) for query in queries for (lei,) in each(connection, query, name, own.lei)
-            }
+            found = {(reference, lei) for lei in whose(connection, own, name)}
     if len(reference) == SHORT_CHARACTERS:
         found |= {(full, lei) for full, lei in each(connection, in_short, reference, own.lei)}
     return found | set(meant_by(connection, reference, by_alias, own.lei))

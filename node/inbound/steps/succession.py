@@ -13,10 +13,10 @@ from canonical.contracts.matching.v1.records import Values, relationship
 from canonical.contracts.matching.v1.statements import block_values
 from canonical.identifiers import LinkKind
 from canonical.message import Cancellation, ExecutionNotice, Kind, Message, Role
-from canonical.submission import SUBMISSION, Submission
+from canonical.submission import Submission
 from canonical.trade import Terms
+from node.history.by_reference import said_on_its_way
 from node.history.sides import sides_linked
-from node.store.store import each
 
 
 class BlockNotice(NamedTuple):
@@ -71,16 +71,8 @@ def _notice_in_force(connection: sqlite3.Connection, message: Message) -> BlockN
 
 def _on_the_way(connection: sqlite3.Connection, message: Message, order: str) -> Iterator[Message]:
     """What waits for its place in the ledger about an order, the latest first."""
-    rows = each(
-        connection,
-        "SELECT body FROM outbox WHERE kind = 'submission' AND broker = ? AND investor = ? AND instr(body, ?)"
-        " ORDER BY id DESC",
-        message.broker.lei,
-        message.investor.lei,
-        order.encode(),
-    )
-    for (body,) in rows:
-        for said in reversed(SUBMISSION.validate_json(body).messages):
+    for messages in said_on_its_way(connection, order, message.broker.lei or "", message):
+        for said in reversed(messages):
             if any(link.kind is LinkKind.BROKER_ORDER and link.value == order for link in said.links):
                 yield said
 

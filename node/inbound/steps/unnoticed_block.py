@@ -12,6 +12,7 @@ from canonical.message import Confirmation, ExecutionNotice, Kind, Message, Role
 from canonical.submission import Submission
 from canonical.trade import BlockFigures
 from node.history.by_reference import said_on_its_way, said_on_ledger, said_with
+from node.history.on_its_way import notices_like
 from node.history.sides import sides_like, sides_linked
 from node.inbound.steps.adding_up import with_summed_block
 from node.inbound.steps.block_names import halves_called
@@ -51,20 +52,8 @@ def _names_in_notice(connection: sqlite3.Connection, block: ExecutionNotice) -> 
         and not half.agreed
         and all(said.source.kind is Kind.EXECUTION_NOTICE for said in half.statements)
     ]
-    waiting = said_on_its_way(connection, Kind.EXECUTION_NOTICE.value, block.broker.lei or "", block)
-    found += [
-        one.links
-        for messages in waiting
-        for one in messages
-        if len(messages) == 1 and isinstance(one, ExecutionNotice) and _is_alike(one, block)
-    ]
+    found += [one.links for one in notices_like(connection, block)]
     return found[0] if len(found) == 1 else ()
-
-
-def _is_alike(one: ExecutionNotice, other: ExecutionNotice) -> bool:
-    """Whether two notices are of the same quantity of a security on a trade date."""
-    first, second = ((each.terms.trade_date, each.terms.side, each.block.quantity) for each in (one, other))
-    return first == second and one.terms.instrument == other.terms.instrument
 
 
 def _needs_block(connection: sqlite3.Connection, said: Confirmation, block: Link | None) -> bool:

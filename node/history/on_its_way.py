@@ -1,0 +1,98 @@
+"""What waits for its place on the ledger, found by the names in it.
+
+In a rush or an outage thousands of messages wait, and some ask about the others. So the store's writer keeps
+their names in a table in its memory, from the first question on. Others look through all that waits.
+"""
+
+import json
+import sqlite3
+from collections.abc import Iterator
+from typing import Final
+
+from canonical.amounts import plain
+from canonical.encoding import canonical_bytes
+from canonical.message import ExecutionNotice, Kind, Message
+from canonical.submission import SUBMISSION, Submission
+from node.store.connections import Connection
+from node.store.store import each
+
+_NAMING: Final = ("reference", "replaces", "cancels", "answers")
+_ANY_CANCELLATION: Final = f"{Kind.CANCELLATION.value}\nany"
+_TABLE: Final = (
+    "CREATE TEMP TABLE IF NOT EXISTS waiting_name"
+    " (sender TEXT, name TEXT, id INTEGER, PRIMARY KEY (sender, name, id)) WITHOUT ROWID",
+    "CREATE INDEX IF NOT EXISTS temp.waiting_row ON waiting_name (sender, id)",
+    "CREATE TEMP TRIGGER IF NOT EXISTS waiting_ends AFTER DELETE ON main.outbox"
+    " BEGIN DELETE FROM waiting_name WHERE sender = old.sender AND id = old.id; END",
+)
+_NEW: Final = """
+    SELECT id, body FROM outbox WHERE kind = 'submission' AND sender = ?1
+    AND id > (SELECT COALESCE(MAX(id), 0) FROM waiting_name WHERE sender = ?1)
+"""
+_NAMED: Final = """
+    SELECT body FROM outbox WHERE id IN (
+        SELECT id FROM waiting_name WHERE sender = ? AND name IN (SELECT value FROM json_each(?)))
+    ORDER BY id DESC
+"""
+_HOLDING: Final = """
+    SELECT body FROM outbox WHERE kind = 'submission' AND sender = ?
+    AND EXISTS (SELECT 1 FROM json_each(?) WHERE instr(body, CAST(value AS BLOB))) ORDER BY id DESC
+"""
+
+
+def waiting_with(connection: sqlite3.Connection, sender: str, *names: str) -> Iterator[tuple[Message, ...]]:
+    """What an institution has said that waits and has one of these names, the latest first.
+
+    A name is a reference of a message or a fund, its own or one that it speaks of, or the value of a link.
+    """
+    if isinstance(connection, Connection) and connection.is_writer:
+        _keep_names(connection, sender)
+        rows = each(connection, _NAMED, sender, json.dumps(names))
+    else:
+        texts = [json.dumps(name.partition("\n")[0], ensure_ascii=False) for name in names]
+        rows = each(connection, _HOLDING, sender, json.dumps(texts))
+    found = (SUBMISSION.validate_json(body) for (body,) in rows)
+    return (one.messages for one in found if not _names_in(one).isdisjoint(names))
+
+
+def is_cancelling(connection: sqlite3.Connection, sender: str) -> bool:
+    """Whether any cancellation of an institution's waits."""
+    return any(waiting_with(connection, sender, _ANY_CANCELLATION))
+
+
+def notices_like(connection: sqlite3.Connection, notice: ExecutionNotice) -> Iterator[Message]:
+    """Its broker's notices that wait, came by themselves, and are of the same quantity of the same trade."""
+    return (one for (one,) in waiting_with(connection, notice.broker.lei or "", _what_is_traded(notice)))
+
+
+def _keep_names(connection: sqlite3.Connection, sender: str) -> None:
+    """Note those of what has come since the last question. The table ends with a transaction that fails."""
+    for statement in _TABLE:
+        connection.execute(statement)
+    rows = [
+        (sender, name, row)
+        for row, body in each(connection, _NEW, sender)
+        for name in _names_in(SUBMISSION.validate_json(body))
+    ]
+    connection.executemany("INSERT INTO waiting_name VALUES (?, ?, ?)", rows)
+
+
+def _names_in(submission: Submission) -> set[str]:
+    """Names that nobody gives have several lines, of which the first stands in the submission."""
+    names: set[str | None] = set()
+    for message in submission.messages:
+        parts = (*getattr(message, "allocations", ()), *getattr(message, "funds", ()))
+        names.update(getattr(message, field, None) for field in _NAMING)
+        names.update(part.reference for part in parts)
+        names.update(link.value for link in message.links)
+        if message.kind is Kind.CANCELLATION:
+            names.add(_ANY_CANCELLATION)
+        elif isinstance(message, ExecutionNotice) and len(submission.messages) == 1:
+            names.add(_what_is_traded(message))
+    return {name for name in names if name}
+
+
+def _what_is_traded(notice: ExecutionNotice) -> str:
+    terms, security = notice.terms, canonical_bytes(notice.terms.instrument).decode()
+    traded = (notice.investor.lei, terms.trade_date, terms.side, security, plain(notice.block.quantity))
+    return "\n".join(map(str, (notice.kind.value, *traded)))
