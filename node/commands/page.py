@@ -100,7 +100,8 @@ def add(
     role: Annotated[
         list[PageRole] | None,
         typer.Option(
-            help="What the person does: look at trades, or operate this node. Repeat it for more.",
+            help="What the person does: look at trades, act on them, approve what colleagues do, or operate "
+            "this node. Repeat it for more.",
             show_default="look",
         ),
     ] = None,
