@@ -32,7 +32,8 @@ def ports_in_a_row(count: int, among: range = PORTS) -> range:
             if _given.isdisjoint(row) and all(map(_is_unused, row)) and _claim(row):
                 _given.update(row)
                 return row
-    raise OSError(errno.EADDRINUSE, f"no {count} ports in a row are free from {among[0]} to {among[-1]}")
+    lack = f"no {count} ports in a row are free from {among[0]} to {among[-1]}"
+    raise OSError(errno.EADDRINUSE, f"{lack}: end other trials")
 
 
 def first_port_of_node(count: int = 3) -> int:

@@ -65,7 +65,7 @@ def test_they_are_a_trials_own_until_it_ends(tmp_path: Path):
     among = ports_in_a_row(2)
     with trial(2, among, tmp_path) as first, trial(1, among, tmp_path) as second:
         assert first == f"{among[0]} {among[1]}"
-        assert second == f"no 1 ports in a row are free from {among[0]} to {among[1]}"
+        assert second == f"no 1 ports in a row are free from {among[0]} to {among[1]}: end other trials"
     with trial(2, among, tmp_path) as third:
         assert third == first
 
