@@ -13,6 +13,7 @@ from canonical.amounts import plain
 from canonical.encoding import canonical_bytes
 from canonical.message import ExecutionNotice, Kind, Message
 from canonical.submission import SUBMISSION, Submission
+from canonical.trade import Allocation, FundFigures
 from node.store.connections import Connection
 from node.store.store import each
 
@@ -65,6 +66,11 @@ def notices_like(connection: sqlite3.Connection, notice: ExecutionNotice) -> Ite
     return (one for (one,) in waiting_with(connection, notice.broker.lei or "", _what_is_traded(notice)))
 
 
+def funds_named(message: Message) -> tuple[Allocation | FundFigures, ...]:
+    """What a message says of single funds."""
+    return (*getattr(message, "allocations", ()), *getattr(message, "funds", ()))
+
+
 def _keep_names(connection: sqlite3.Connection, sender: str) -> None:
     """Note those of what has come since the last question. The table ends with a transaction that fails."""
     for statement in _TABLE:
@@ -81,9 +87,8 @@ def _names_in(submission: Submission) -> set[str]:
     """Names that nobody gives have several lines, of which the first stands in the submission."""
     names: set[str | None] = set()
     for message in submission.messages:
-        parts = (*getattr(message, "allocations", ()), *getattr(message, "funds", ()))
         names.update(getattr(message, field, None) for field in _NAMING)
-        names.update(part.reference for part in parts)
+        names.update(fund.reference for fund in funds_named(message))
         names.update(link.value for link in message.links)
         if message.kind is Kind.CANCELLATION:
             names.add(_ANY_CANCELLATION)

@@ -9,8 +9,7 @@ from canonical.contracts.matching.v1.records import Half, relationship
 from canonical.identifiers import LinkKind
 from canonical.message import Role
 from canonical.submission import Submission
-from canonical.trade import Allocation, FundFigures
-from node.history.on_its_way import is_cancelling
+from node.history.on_its_way import funds_named, is_cancelling
 from node.history.sides import funds_in, sides_linked
 
 _OWN_BLOCK = {Role.BROKER: LinkKind.BROKER_BLOCK, Role.INVESTOR: LinkKind.INVESTOR_BLOCK}
@@ -29,7 +28,7 @@ def fund_corrected(connection: sqlite3.Connection, submission: Submission) -> tu
 
     None where there is none, or its author may be taking it back now.
     """
-    parts = [part for one in submission.messages for part in _parts(one)]
+    parts = [part for one in submission.messages for part in funds_named(one)]
     terms = getattr(submission.messages[0], "terms", None)
     if not parts or terms is None or len({part.account for part in parts}) > 1:
         return None
@@ -47,17 +46,13 @@ def fund_corrected(connection: sqlite3.Connection, submission: Submission) -> tu
     return None
 
 
-def _parts(message: object) -> tuple[Allocation | FundFigures, ...]:
-    return (*getattr(message, "allocations", ()), *getattr(message, "funds", ()))
-
-
 def _lines(connection: sqlite3.Connection, submission: Submission) -> Iterator[tuple[Half, Line, str]]:
     """What its author has said of funds of the same block, which is not agreed, and under which name."""
     first = submission.messages[0]
     role = Role.BROKER if submission.sender == first.broker.lei else Role.INVESTOR
     between = relationship(first.broker.lei or "", first.investor.lei or "")
     own = {one.reference for one in submission.messages}
-    own |= {part.reference for one in submission.messages for part in _parts(one) if part.reference}
+    own |= {part.reference for one in submission.messages for part in funds_named(one) if part.reference}
     for link in first.links:
         halves = (
             sides_linked(connection, between, link.kind, link.value) if link.kind is _OWN_BLOCK[role] else ()
