@@ -35,17 +35,19 @@ def released(
     store = folder / "node" / "data" / STORE_FILE
     seal_of(store).unlink()  # as after a power cut: who changes a store that is sealed damages it
     with closing(sqlite3.connect(store)) as connection, connection:
-        recorded(connection, "iso", own(NOTED["copy"], "C-1", 0).encode())
-        recorded(connection, "mt-broker", FILL)
+        recorded(connection, "iso", own(NOTED["copy"], "C-1", 0).encode(), "C-1")
+        recorded(connection, "mt-broker", FILL, "E-1")
         answered(connection, "fix", instruction("J-1"), "engine", "refusal")
     with closing(open_store(store)) as connection:
         yield connection
 
 
-def recorded(connection: sqlite3.Connection, name: str, raw: bytes) -> None:
+def recorded(connection: sqlite3.Connection, name: str, raw: bytes, reference: str) -> None:
     """Leave a message as a release did that had recorded it alone."""
     number = answered(connection, name, raw, "file", "answer")
-    connection.execute("INSERT INTO submission VALUES (?, ?, '', '{}', ?)", (digest(raw), name, number))
+    columns = len(connection.execute("PRAGMA table_info(submission)").fetchall())  # later releases have more
+    row = (digest(raw), name, "", "{}", number, "recorded", reference)[:columns]
+    connection.execute(f"INSERT INTO submission VALUES ({', '.join('?' * columns)})", row)  # noqa: S608 - placeholders
 
 
 def answered(connection: sqlite3.Connection, name: str, raw: bytes, origin: str, kind: str) -> int | None:
