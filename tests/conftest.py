@@ -1,4 +1,7 @@
-"""What all tests share: how hypothesis searches, where optional samples lie, what may not be opened."""
+"""Setup for all tests: fixed seeds, the folder of optional samples, and a guard for open stores.
+
+Every run tries the same examples, in CI and elsewhere. YAKUJO_TESTS_SEARCH=1 searches with new seeds.
+"""
 
 import gc
 import os
@@ -16,13 +19,36 @@ sys.path += sorted({str(path.parent) for path in (ROOT / "tests").glob("*/*.py")
 
 import warm  # noqa: E402 - one of them
 
+SEARCH = os.environ.get("YAKUJO_TESTS_SEARCH", "") not in ("", "0")
+SEED = 1
+
 settings.register_profile(
     "yakujo",
+    settings.get_profile("default"),  # otherwise the parent is Hypothesis' "ci" profile wherever CI is set
+    derandomize=not SEARCH,
+    database=None,
     deadline=None,  # two shared cores: the clock judges the neighbours, not us
     print_blob=True,
     suppress_health_check=[HealthCheck.too_slow],
 )
 settings.load_profile("yakujo")
+if not SEARCH:
+    # Hypothesis also draws the literals of all local modules imported so far, so the examples would depend on
+    # which tests ran before and on unrelated edits. No setting turns that off; this fails if the name moves.
+    pytest.MonkeyPatch().setattr(
+        "hypothesis.internal.conjecture.providers.is_local_module_file", lambda _: False
+    )
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_configure(config: pytest.Config) -> None:
+    """Fix the seed of the test order, of `random` and of the workers' set order, unless this is a search."""
+    if hasattr(config, "workerinput"):
+        os.environ.pop("PYTHONHASHSEED", None)  # processes that tests start must agree with any hash seed
+    elif not SEARCH:
+        os.environ.setdefault("PYTHONHASHSEED", str(SEED))
+        if config.getoption("randomly_seed", None) == "default":
+            config.option.randomly_seed = SEED
 
 
 def refuse_to_open(event: str, arguments: tuple[object, ...]) -> None:

@@ -70,7 +70,7 @@ def test_proofs_of_old_still_hold(name: str):
 def test_flipped_bits_fail_with_a_reason():
     """Anywhere in the file: in the entry, a hash, a key, a signature, a name, a space.
 
-    One bit of each byte, another one in each run. tests/whole/test_every_bit.py flips all.
+    One bit of each byte, chosen by the seed of the run. tests/whole/test_every_bit.py flips all.
     """
     raw = (GOLDEN / "founders.tlog-proof").read_bytes()
     reasons = {flipped(raw, 8 * at + random.randrange(8)) for at in range(len(raw))}
@@ -79,7 +79,7 @@ def test_flipped_bits_fail_with_a_reason():
 
 
 def test_flipped_bits_in_the_votes_fail_with_a_reason():
-    """One bit of each fifth byte, other ones in each run."""
+    """One bit of each fifth byte, chosen by the seed of the run."""
     raw = (GOLDEN / "members-changed.tlog-proof").read_bytes()
     reasons = {flipped(raw, 8 * at + random.randrange(8)) for at in range(random.randrange(5), len(raw), 5)}
     assert ProofFault.ACTS in reasons
