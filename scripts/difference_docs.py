@@ -104,6 +104,9 @@ ACTS = {
 
 SENTENCES = {
     ("worked_trade", 1): "nothing here: correct the field that it follows from",
+    ("gross_of_one_side_alone", 0): (
+        "only one side states a gross amount, so it was not compared: that side checks it, and its rounding"
+    ),
     (
         "error",
         0,

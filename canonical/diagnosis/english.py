@@ -2,7 +2,15 @@
 
 from canonical.amounts import FeeKind
 from canonical.diagnosis.cause import Aspect, Cause, Choice, Kind, View
-from canonical.diagnosis.written import Names, hundredths, named, parting, shown
+from canonical.diagnosis.written import (
+    Names,
+    has_uncompared_inputs,
+    hundredths,
+    is_transposed,
+    named,
+    parting,
+    shown,
+)
 
 FIELD_NAMES = {
     "side": "side",
@@ -135,9 +143,9 @@ def in_english(cause: Cause, names: Names = NAMES, *, beside_figures: bool = Fal
     head, both = _head(cause), f"{names[0]} {broker}, {names[1]} {investor}"
     if cause.kind is Kind.EXCHANGED:
         return f"{head}: exchanged between the funds ({both})"
-    if cause.kind is Kind.FOLLOWS:
+    if cause.follows or has_uncompared_inputs(cause):
         fields = _listed(tuple(FIELD_NAMES[name] for name in cause.follows))
-        why = f"follows from {fields}" if fields else "computed alike"
+        why = f"follows from {fields}" if fields else inputs_to_check(cause)
         return f"{head}: {why}" if beside_figures else f"{head}: {both}: {why}"
     if cause.kind is Kind.STATED:
         return f"{head}: {both}"
@@ -149,7 +157,7 @@ def in_english(cause: Cause, names: Names = NAMES, *, beside_figures: bool = Fal
         if not (cause.broker.conventions or cause.investor.conventions):
             return f"{head}: no convention explains it{'' if beside_figures else f' ({both})'}"
         return f"{head}: {_unexplained(cause, (broker, investor), names)}"
-    if cause.parts_at is None and _is_transposed(cause):
+    if is_transposed(cause):
         return f"{head}: two digits are transposed ({both})"
     ours, theirs = ways(cause, cause.broker), ways(cause, cause.investor)
     return f"{head}: {names[0]} {ours} ({broker}), {names[1]} {theirs} ({investor})"
@@ -168,7 +176,7 @@ _OF_BLOCK = ("quantity", "gross")
 
 
 def _listed(names: tuple[str, ...]) -> str:
-    return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
+    return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))
 
 
 def _of_fund(cause: Cause, sides: Names) -> str:
@@ -188,9 +196,20 @@ def _unexplained(cause: Cause, figures: tuple[str, str], names: Names) -> str:
     return f"{name} {ways(cause, view)} ({figure}), no convention explains {other}'s {unexplained}"
 
 
-def _is_transposed(cause: Cause) -> bool:
-    choices = cause.broker.conventions[0].choices
-    return bool(choices) and choices[0].aspect is Aspect.ENTRY
+def inputs_to_check(cause: Cause) -> str:
+    """Say what to check where both sides compute alike from inputs that were not compared."""
+    if cause.field == "net":
+        return "computed alike, but from different gross amounts: check that each is quantity x price"
+    inputs = _INPUTS.get(cause.field, "the terms")
+    return f"computed alike, but from different inputs: compare {inputs} that each side states"
+
+
+_INPUTS = {
+    "gross": "the currency and the block",
+    "commission": "the gross amounts, market, order format and funds",
+    "consumption_tax": "the gross amounts and funds",
+    "fees": "the gross amounts and funds",
+}
 
 
 def field_of(cause: Cause) -> str:

@@ -4,7 +4,7 @@ from decimal import Decimal
 
 from canonical.amounts import plain
 from canonical.calculation.arithmetic import EXACT
-from canonical.diagnosis.cause import FIGURES, Cause, Choice, View
+from canonical.diagnosis.cause import FIGURES, Aspect, Cause, Choice, Kind, View
 
 ACCOUNTS_WRITTEN_MAX = 3
 OF_THE_TRADE = (
@@ -52,6 +52,23 @@ def parting(cause: Cause, view: View) -> tuple[Choice, ...]:
     other = cause.investor if view is cause.broker else cause.broker
     alike = other.conventions[0].choices if other.conventions else ()
     return tuple(choice for choice in view.conventions[0].choices if choice not in alike)
+
+
+def is_transposed(cause: Cause) -> bool:
+    """Whether the two figures are the same but for two neighbouring digits that have changed places."""
+    choices = cause.broker.conventions[0].choices if cause.broker.conventions else ()
+    return bool(choices) and choices[0].aspect is Aspect.ENTRY
+
+
+def has_uncompared_inputs(cause: Cause) -> bool:
+    """Whether both sides compute a figure alike, and no compared input accounts for the difference.
+
+    An input differs all the same: mostly one that only one side states, such as the gross amount. A cause
+    does not record which side that is.
+    """
+    if cause.kind is Kind.FOLLOWS:
+        return not cause.follows
+    return cause.kind is Kind.EXPLAINED and cause.parts_at is None and not is_transposed(cause)
 
 
 def hundredths(choice: Choice, per: int) -> str:

@@ -7,8 +7,8 @@ from decimal import Decimal
 from canonical.amounts import plain
 from canonical.diagnosis.cause import Cause
 from canonical.diagnosis.cause import Kind as CauseKind
-from canonical.diagnosis.japanese import FEES, FIELD_NAMES, VALUE_NAMES, field_of, ways
-from canonical.diagnosis.written import grouped
+from canonical.diagnosis.japanese import FEES, FIELD_NAMES, VALUE_NAMES, field_of, inputs_to_check, ways
+from canonical.diagnosis.written import grouped, has_uncompared_inputs
 from canonical.message import Role
 from canonical.problems import Problem
 from canonical.result import TradeStatus
@@ -162,6 +162,8 @@ def _both_ways(cause: Cause, group: Group) -> str:
     """How the two come to their figures; the one that departs from what is agreed comes first."""
     if cause.kind is CauseKind.EXCHANGED:
         return "ファンド間で入れ替わり"
+    if has_uncompared_inputs(cause):
+        return f"{_both_figures(group)}({inputs_to_check(cause)})"
     if cause.kind is CauseKind.FOLLOWS:
         return f"{_both_figures(group)}({'・'.join(map(name_of, cause.follows))}の差による)"
     if cause.field == "account":
