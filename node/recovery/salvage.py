@@ -17,6 +17,7 @@ from typing import Any
 
 from node.base.printed import PrintedModel
 from node.publishing.under_way import TABLES
+from node.recovery.table_roots import TableRoots
 from node.store.destroyed_rows import SETTINGS, without_destroyed
 from node.store.sealed_days import FOLDER
 from node.store.sqlite_pages import Pages
@@ -128,17 +129,12 @@ def salvage(damaged: Path, fresh: sqlite3.Connection) -> SalvageReport:
     """
     fresh.execute("PRAGMA foreign_keys = OFF")
     with Pages(damaged) as pages:
-        laid_out: dict[str, int] = dict(_all(fresh, "SELECT name, rootpage FROM sqlite_master"))
-        roots = _roots(pages, laid_out)
-        shapes = [shape_of(fresh, name) for name in LASTING + PASSING]
-        found = [
-            _of_tree(pages, fresh, shape, roots, laid_out) if shape.table in roots else Found(shape)
-            for shape in shapes
-        ]
+        roots = TableRoots(pages, dict(_all(fresh, "SELECT name, rootpage FROM sqlite_master")))
+        found = [_of_tree(pages, fresh, shape_of(fresh, name), roots) for name in LASTING + PASSING]
         damages = [one for one in found if one.shape.table in LASTING and (one.holes or one.broken)]
         _of_stray_pages(pages, fresh, [one for one in damages if one.holes])
         arrivals = [lost for one in damages for lost in _lost_by_index(pages, fresh, one, roots)]
-        settings = _settings(pages, fresh, roots["setting"])
+        settings = _settings(pages, fresh, roots)
     dropped = fresh.execute("DELETE FROM part WHERE raw NOT IN (SELECT id FROM raw)").rowcount
     report = SalvageReport(
         tables=tuple(_told(fresh, one) for one in found),
@@ -169,40 +165,12 @@ def shape_of(fresh: sqlite3.Connection, table: str) -> Shape:
     )
 
 
-def _roots(pages: Pages, laid_out: dict[str, int]) -> dict[str, int]:
-    """The first page of each table and index, as far as the damaged store tells; else as a fresh one has it.
-
-    A table that the list lacks, where that is whole, was not there yet: an earlier release made the store.
-    """
-    roots, is_whole = {}, True
-    for leaf in leaves(pages, 1):
-        for row in rows_in(pages, leaf.number) if isinstance(leaf, Leaf) else (None,):
-            match row.values if row else ():
-                case ("table" | "index", str(name), str(), int(root), *_):
-                    roots[name] = root
-                case ():
-                    is_whole = False
-    return roots if is_whole and roots else laid_out | roots
-
-
-def _of_tree(
-    pages: Pages, fresh: sqlite3.Connection, shape: Shape, roots: dict[str, int], laid_out: dict[str, int]
-) -> Found:
-    """Keep the rows to which a table's tree leads.
-
-    Where its root is lost, it may still be where a fresh store has it: both were laid out by the same script.
-    """
-    found = _walked(pages, fresh, shape, roots[shape.table])
-    if found.kept == 0 and (found.holes or found.broken) and roots[shape.table] != laid_out[shape.table]:
-        again = _walked(pages, fresh, shape, laid_out[shape.table])
-        return again if again.kept else found
-    return found
-
-
-def _walked(pages: Pages, fresh: sqlite3.Connection, shape: Shape, root: int) -> Found:
-    found = Found(shape)
+def _of_tree(pages: Pages, fresh: sqlite3.Connection, shape: Shape, roots: TableRoots) -> Found:
+    """Keep the rows to which a table's tree leads. If its root is in doubt, any row may lie elsewhere."""
+    root = roots.find_table(shape.table, shape.fits)
+    found = Found(shape, holes=[] if root.is_certain else [Hole(-ROWID_MAX - 1, ROWID_MAX)])
     with _keeping(fresh, shape) as keep:
-        for at in leaves(pages, root):
+        for at in leaves(pages, root.page) if root.page else ():
             if isinstance(at, Hole):
                 found.holes.append(at)
             else:
@@ -266,14 +234,14 @@ def _hole_of(rows: list[Row], found: Found) -> Hole | None:
 
 
 def _lost_by_index(
-    pages: Pages, fresh: sqlite3.Connection, found: Found, roots: dict[str, int]
+    pages: Pages, fresh: sqlite3.Connection, found: Found, roots: TableRoots
 ) -> Iterator[LostArrival]:
     """Follow the index of a table's unique names to rows that are lost; of a raw message, tell the name."""
     table, index = found.shape.table, f"sqlite_autoindex_{found.shape.table}_1"
     columns = [row[2] for row in _all(fresh, f"PRAGMA index_info({index})")]
     kinds = [found.shape.kinds[found.shape.columns.index(name)] for name in columns]
     named = " AND ".join(f"{name} = ?" for name in columns)
-    for *names, number in index_entries(pages, roots[index]):
+    for *names, number in index_entries(pages, roots.find_index(index)):
         if not isinstance(number, int) or list(map(type, names)) != kinds:
             continue
         if _all(fresh, f"SELECT 1 FROM {table} WHERE {named}", *names):  # noqa: S608 - the schema's own names
@@ -283,10 +251,11 @@ def _lost_by_index(
             yield LostArrival(client=str(names[0]), origin=str(names[1]))
 
 
-def _settings(pages: Pages, fresh: sqlite3.Connection, root: int) -> tuple[str, ...]:
+def _settings(pages: Pages, fresh: sqlite3.Connection, roots: TableRoots) -> tuple[str, ...]:
     """Keep the settings that are the node's own; the others follow from the ledger."""
     kept = []
-    for at in leaves(pages, root):
+    root = roots.find_table("setting", shape_of(fresh, "setting").fits).page
+    for at in leaves(pages, root) if root else ():
         for row in rows_in(pages, at.number) if isinstance(at, Leaf) else ():
             match row.values if row else ():
                 case (str(name), str(value)) if name in KEPT_SETTINGS:

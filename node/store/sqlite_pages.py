@@ -45,7 +45,8 @@ class Pages:
         self.log_is_damaged = log is not None and log.is_damaged
         self._newer = {frame.page: frame.offset for frame in frames}
         self._in_file = os.fstat(self._file.fileno()).st_size // self.page_bytes
-        self.count = max([self._in_file, *self._newer])
+        committed = max((frame.commit for frame in frames), default=0)  # a page beyond it is a damaged number
+        self.count = max([self._in_file, *(number for number in self._newer if number <= committed)])
         told = told if self.has_head and changed == told_at else 0
         self.expected = frames[-1].commit if frames else told
 

@@ -8,7 +8,7 @@ Layout: https://www.sqlite.org/fileformat2.html, sections 1.5, 1.6 and 2.
 """
 
 import struct
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -68,6 +68,26 @@ def leaves(pages: Pages, root: int) -> Iterator[Leaf | Hole]:
             waiting += reversed(_below(pages, at, kind))
         except (UnreadableError, struct.error, IndexError):
             yield Hole(at.after, at.upto)
+
+
+def find_parentless_pages(pages: Pages) -> set[int]:
+    """Return the table pages in use that no other page points to: roots, and pages that damage cut off."""
+    is_table, is_excluded = bytearray(pages.count + 1), bytearray(pages.count + 1)
+
+    def exclude(numbers: Iterable[int]) -> None:
+        for number in numbers:
+            if number <= pages.count:
+                is_excluded[number] = True
+
+    exclude(pages.free())
+    is_free = bytes(is_excluded)
+    for number in range(1, pages.count + 1):
+        kind = None if is_free[number] else _kind(pages, number)
+        is_table[number] = kind in (_TABLE_LEAF, _TABLE_INSIDE)
+        if kind == _TABLE_INSIDE:
+            with suppress(UnreadableError, struct.error, IndexError):
+                exclude(at.number for at in _below(pages, Leaf(number, -ROWID_MAX - 1, ROWID_MAX), kind))
+    return {number for number, flag in enumerate(is_table) if flag and not is_excluded[number]}
 
 
 def is_table_leaf(pages: Pages, number: int) -> bool:

@@ -20,7 +20,7 @@ from damage import (
     put,
     raw_message,
 )
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from node.recovery.salvage import LASTING, PASSING, LostArrival, SalvageReport, TableReport, salvage
@@ -220,6 +220,7 @@ def test_parts_whose_message_is_lost_are_dropped(whole: Path, tmp_path: Path):
 
 @settings(max_examples=40)
 @given(place=st.integers(0, 2**48))
+@example(place=880)  # in the first page's pointer to the last page of the schema
 def test_a_flipped_bit_costs_little(whole: Path, tmp_path_factory: pytest.TempPathFactory, place: int):
     """Wherever it is: no more than what lies on one page is lost, or lies on it and is another."""
     folder = tmp_path_factory.mktemp("flipped")
@@ -248,3 +249,37 @@ def test_whatever_has_happened_something_is_told(
     cut(path, int((1 - left) * path.stat().st_size))
     salvaged(path, folder / "fresh")
     shutil.rmtree(folder)
+
+
+def locate_schema_entry(path: Path, table: str) -> int:
+    """Return the offset of a table's schema entry: its type, its name twice, its root page, its SQL."""
+    return path.read_bytes().index(f"table{table}{table}".encode())
+
+
+@pytest.mark.parametrize("table", ["raw", "outbox"])
+@pytest.mark.parametrize("part", ["type", "name", "root"])
+def test_a_flipped_bit_in_a_schema_entry_costs_nothing(whole: Path, tmp_path: Path, table: str, part: str):
+    """A wrong name must not hide the table, and a wrong root must not make it look empty."""
+    offset = {"type": 0, "name": len("table"), "root": len("table") + 2 * len(table)}[part]
+    for bit in range(3):
+        path = copied(whole, tmp_path / f"damaged{bit}")
+        flip(path, 8 * (locate_schema_entry(path, table) + offset) + bit)
+        kept, report = salvaged(path, tmp_path / f"fresh{bit}")
+        assert kept == contents(whole)
+        assert report.settings == ("network",)
+
+
+@pytest.mark.parametrize("bit", [None, 832, 880, 888], ids=["all", "cell count", "pointer", "near pointer"])
+def test_an_upgraded_store_survives_damage_to_its_first_page(whole: Path, tmp_path: Path, bit: int | None):
+    """Its tables have other root pages than those of a new store."""
+    path = copied(whole, tmp_path / "damaged")
+    with closing(sqlite3.connect(path, isolation_level=None)) as connection:
+        connection.execute("VACUUM")  # numbers the roots anew, tables before indexes
+    before = contents(path)
+    if bit is None:
+        overwrite(path, 1)
+    else:
+        flip(path, bit)
+    kept, report = salvaged(path, tmp_path / "fresh")
+    assert kept == before
+    assert report.is_whole
