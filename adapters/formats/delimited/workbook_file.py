@@ -20,13 +20,18 @@ MAIN: Final = "http://schemas.openxmlformats.org/spreadsheetml/2006/main"
 DAMAGED: Final = "is damaged"
 TEXTS_MAX: Final = 2_000_000
 """Texts that cells share: a workbook with more has more cells than are read."""
+TEXT_CHARACTERS_MAX: Final = 100_000
+"""Of one text or formula as it is stored. Excel holds 32,767 characters in a cell."""
 
 _STRICT: Final = "{http://purl.oclc.org/ooxml/"
 _OFFICE: Final = "{http://schemas.openxmlformats.org/officeDocument/2006/relationships}"
+_USUAL_BOOK: Final = "xl/workbook.xml"
 _READ_BYTES: Final = 1 << 16
 _ESCAPED: Final = re.compile(r"_x([0-9A-Fa-f]{4})_")
 _NAME_CHARACTERS_MAX: Final = 31  # in Excel
-_NO: Final = ("0", "false", "none")
+_FLAGS: Final = dict.fromkeys(("1", "true", "on"), True) | dict.fromkeys(("0", "false", "off", "none"), False)
+_INDEX: Final = re.compile(r"\s*\+?([0-9]{1,10})(?:\.0*)?\s*")
+_DEPTH_MAX: Final = 100  # of elements; Excel writes about ten
 _TEXT, _PHONETIC, _STRIKE, _ITEM = (f"{MAIN} {name}" for name in ("t", "rPh", "strike", "si"))
 _OTHERS: Final = {  # what else is a zip file, by a part that it has
     "xl/workbook.bin": "is a binary one (.xlsb)",
@@ -71,7 +76,7 @@ class WorkbookFile:
     def __init__(self, packed: zipfile.ZipFile) -> None:
         self._zip = packed
         self._names = {name.replace("\\", "/").lower(): name for name in packed.namelist()}
-        at = next((part for _, kind, part in self._related("") if kind == "officeDocument"), "")
+        at = next((part for _, kind, part in self._related("") if kind == "officeDocument"), _USUAL_BOOK)
         if at.lower() not in self._names:
             known = (said for part, said in _OTHERS.items() if part in self._names)
             raise WorkbookUnreadableError(next(known, ARCHIVE))
@@ -80,15 +85,17 @@ class WorkbookFile:
         self.sheets = [
             Sheet(
                 each.get("name", "")[:_NAME_CHARACTERS_MAX],
-                each.get("state", "visible") != "visible",
+                each.get("state", "").strip().lower() not in ("", "visible"),
                 sheets[number],
             )
             for each in book.iter(f"{{{MAIN}}}sheet")
             if (number := each.get(f"{_OFFICE}id")) in sheets
         ]
+        if len({sheet.part.lower() for sheet in self.sheets}) < len(self.sheets):
+            raise WorkbookUnreadableError(DAMAGED)  # one large part would be read again for each sheet
         self.asks_to_calculate = _says(book, "calcPr", "fullCalcOnLoad")
         self.since_1904 = _says(book, "workbookPr", "date1904")
-        beside = {kind: part for _, kind, part in related}
+        beside = {kind: part for _, kind, part in related if part.lower() in self._names}
         self.looks = self._looks(beside["styles"]) if "styles" in beside else [CellStyle()]
         self.texts = self._texts(beside["sharedStrings"]) if "sharedStrings" in beside else []
 
@@ -116,8 +123,8 @@ class WorkbookFile:
         return [
             (
                 each.get("Id"),
-                each.get("Type").rpartition("/")[2],
-                normpath(join("/", folder, each.get("Target")))[1:],
+                each.get("Type", "").rpartition("/")[2],
+                normpath(join("/", folder, each.get("Target", "").replace("\\", "/")))[1:],
             )
             for each in self._root(at)
             if each.get("TargetMode") != "External"
@@ -125,14 +132,17 @@ class WorkbookFile:
 
     def _looks(self, part: str) -> list[CellStyle]:
         root = self._root(part)
-        codes = {each.get("numFmtId"): each.get("formatCode", "") for each in root.iter(f"{{{MAIN}}}numFmt")}
+        formats = root.iterfind(
+            f"{{{MAIN}}}numFmts/{{{MAIN}}}numFmt"
+        )  # conditional formats reuse the numbers
+        codes = {parse_index(each.get("numFmtId")): each.get("formatCode", "") for each in formats}
         fonts = root.find(f"{{{MAIN}}}fonts")
-        struck = [_says(font, "strike", "val", otherwise="1") for font in (() if fonts is None else fonts)]
+        struck = [_says(font, "strike", "val", otherwise=True) for font in (() if fonts is None else fonts)]
         styles = root.find(f"{{{MAIN}}}cellXfs")
         found = []
         for style in () if styles is None else styles:
-            number, font = style.get("numFmtId", "0"), int(style.get("fontId", "0"))
-            found.append(CellStyle(int(number), codes.get(number, ""), font < len(struck) and struck[font]))
+            number, font = parse_index(style.get("numFmtId")), parse_index(style.get("fontId"))
+            found.append(CellStyle(number, codes.get(number, ""), font < len(struck) and struck[font]))
         return found or [CellStyle()]
 
     def _texts(self, part: str) -> list[tuple[str, bool]]:
@@ -151,6 +161,7 @@ class PartReader:
     def __init__(self) -> None:
         self.text, self.is_struck = "", False
         self._takes = self._is_phonetic = False
+        self._depth = 0
         self._parser = expat.ParserCreate(namespace_separator=" ")
         self._parser.buffer_text = True
         self._parser.StartElementHandler = self.begin
@@ -161,6 +172,8 @@ class PartReader:
     def take(self, piece: bytes) -> None:
         """Read on."""
         self._parser.Parse(piece)
+        if self._depth > _DEPTH_MAX:  # the parser holds every open element in memory
+            raise WorkbookUnreadableError(DAMAGED)
 
     def finish(self) -> None:
         """There is no more. Raises ExpatError where the part is cut off."""
@@ -168,15 +181,17 @@ class PartReader:
 
     def begin(self, name: str, attributes: dict[str, str]) -> None:
         """An element begins. A phonetic guide is not what the cell says."""
+        self._depth += 1
         if name == _TEXT:
             self._takes = not self._is_phonetic
         elif name == _PHONETIC:
             self._is_phonetic = True
         elif name == _STRIKE:
-            self.is_struck = self.is_struck or attributes.get("val") not in _NO
+            self.is_struck = self.is_struck or parse_flag(attributes.get("val"), otherwise=True)
 
     def end(self, name: str) -> None:
         """An element ends."""
+        self._depth -= 1
         self._takes = False
         if name == _PHONETIC:
             self._is_phonetic = False
@@ -184,6 +199,8 @@ class PartReader:
     def _add(self, text: str) -> None:
         if self._takes:
             self.text += text
+            if len(self.text) > TEXT_CHARACTERS_MAX:
+                raise WorkbookUnreadableError(f"has a text of more than {TEXT_CHARACTERS_MAX:,} characters")
 
 
 class _Texts(PartReader):
@@ -203,13 +220,35 @@ class _Texts(PartReader):
 
 def unescaped(text: str) -> str:
     """A text without the form in which Excel keeps control characters: _x000D_."""
-    return _ESCAPED.sub(lambda found: chr(int(found[1], 16)), text) if "_x" in text else text
+    if "_x" not in text:
+        return text
+    text = _ESCAPED.sub(lambda found: chr(int(found[1], 16)), text)
+    return text.encode("utf-16", "surrogatepass").decode("utf-16", "surrogatepass")  # joins surrogate pairs
 
 
-def _says(tree: Any, name: str, attribute: str, otherwise: str = "0") -> bool:
+def parse_index(text: str | None, otherwise: int = 0) -> int:
+    """Parse the number of a row, style or text. An empty attribute counts as an absent one."""
+    if not text or text.isspace():
+        return otherwise
+    if text.isdecimal():
+        return int(text)
+    if found := _INDEX.fullmatch(text):
+        return int(found[1])
+    raise WorkbookUnreadableError(DAMAGED)
+
+
+def parse_flag(text: str | None, *, otherwise: bool = False) -> bool:
+    """Parse a boolean in any letter case. An empty attribute counts as an absent one."""
+    word = (text or "").strip().lower()
+    if word and word not in _FLAGS:
+        raise WorkbookUnreadableError(DAMAGED)
+    return _FLAGS.get(word, otherwise)
+
+
+def _says(tree: Any, name: str, attribute: str, *, otherwise: bool = False) -> bool:
     """Whether the first element of a name says yes. otherwise: what it says without the attribute."""
     found = next(tree.iter(f"{{{MAIN}}}{name}"), None)
-    return found is not None and found.get(attribute, otherwise) not in _NO
+    return found is not None and parse_flag(found.get(attribute), otherwise=otherwise)
 
 
 def _refuse_entities(*_: object) -> None:

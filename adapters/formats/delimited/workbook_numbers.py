@@ -48,9 +48,20 @@ def _day(number: str, epoch: datetime, *, is_duration: bool) -> str:
         value = from_excel(float(number), epoch, timedelta=is_duration)
     except (OverflowError, ValueError):  # no day has this number
         return plain(number)
-    if isinstance(value, datetime):
-        return f"{value:%Y/%m/%d}" if value.time() == time() else f"{value:%Y/%m/%d %H:%M:%S}"
-    return str(value)
+    return _show_datetime(value) if isinstance(value, datetime) else str(value)
+
+
+def show_iso_date(text: str) -> str:
+    """Show a cell of type "d" like a date that is stored as a number. Any other text stays as it is."""
+    try:
+        value = datetime.fromisoformat(text)
+    except ValueError:
+        return text
+    return text if value.tzinfo and value.time() != time() else _show_datetime(value)
+
+
+def _show_datetime(value: datetime) -> str:
+    return f"{value:%Y/%m/%d}" if value.time() == time() else f"{value:%Y/%m/%d %H:%M:%S}"
 
 
 def _letters(literal: str) -> str:

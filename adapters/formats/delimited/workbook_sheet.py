@@ -6,6 +6,7 @@ something. What somebody sees otherwise than it is stored is a doubt: see `Doubt
 
 import re
 from bisect import bisect_right
+from collections.abc import Callable
 from dataclasses import replace
 from functools import lru_cache
 from typing import Final
@@ -26,19 +27,25 @@ from adapters.formats.delimited.rows import (
 from adapters.formats.delimited.workbook_file import (
     DAMAGED,
     MAIN,
+    CellStyle,
     PartReader,
     Sheet,
     WorkbookFile,
     WorkbookUnreadableError,
+    parse_flag,
+    parse_index,
     unescaped,
 )
-from adapters.formats.delimited.workbook_numbers import DIGITS_MAX, shown_by
+from adapters.formats.delimited.workbook_numbers import DIGITS_MAX, show_iso_date, shown_by
 from canonical.problems import shortened
 
 _CELL, _VALUE, _FORMULA, _ROW, _MERGED = (f"{MAIN} {name}" for name in ("c", "v", "f", "row", "mergeCell"))
+_INLINE: Final = f"{MAIN} is"
 _COLUMNS_MAX, _ROWS_MAX = 16_384, 1_048_576  # of a sheet in Excel
-_YES: Final = ("1", "true")
+_NO_HEIGHT: Final = re.compile(r"0+(?:\.0*)?")
+_COLUMN: Final = re.compile(r"\$?([A-Za-z]{1,3})\$?")
 _CONSTANT: Final = re.compile(r'"(?:[^"]|"")*"')
+_NUMBER: Final = re.compile(r"[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[Ee][+-]?[0-9]+)?")
 _POINTED: Final = re.compile(r"-?[1-9][0-9]{0,2}\.[0-9]{3}")
 _RANGE: Final = re.compile(r"([A-Z]{1,3})([0-9]{1,7}):([A-Z]{1,3})([0-9]{1,7})")
 
@@ -49,15 +56,16 @@ class SheetReader(PartReader):
     def __init__(self, book: WorkbookFile, sheet: Sheet, layout: DelimitedLayout, cells_max: int) -> None:
         super().__init__()
         self.rows: list[SheetRow] = []
-        self._sheet, self._layout, self._book, self._looks = sheet, layout, book, book.looks
-        self._shown = [shown_by(look, since_1904=book.since_1904) for look in book.looks]
+        self._sheet, self._layout, self._book = sheet, layout, book
+        self._styles: dict[str, tuple[Callable[[str], str], bool]] = {}
         self._held, self._cells_max = 0, cells_max
         self._merged: list[str] = []
         self._is_calculated = not book.asks_to_calculate
         self._zeros: list[tuple[dict[int, Doubt], int, str]] = []
         self._cell: dict[str, str] = {}
         self._formula: str | None = None
-        self._has_value = False
+        self._has_value = self._is_inline = False
+        self._repeated = ""
         self._line = self._place = 0
         self._cells: list[str] = []
         self._doubts: dict[int, Doubt] = {}
@@ -66,32 +74,37 @@ class SheetReader(PartReader):
     @override
     def begin(self, name: str, attributes: dict[str, str]) -> None:
         if name == _CELL:
-            if len(attributes.get("r", "")) > len("XFD1048576"):
+            if len(attributes.get("r", "")) > len("$XFD$1048576"):
                 raise WorkbookUnreadableError(DAMAGED)
             self._cell, self._formula, self._has_value = attributes, None, False
-            self.text, self.is_struck = "", False
+            self.text, self.is_struck, self._is_inline = "", False, False
         elif name == _VALUE:
-            self._takes = self._has_value = True
+            self._has_value = True
+            self._takes = not (self._is_inline and self.text)
+        elif name == _INLINE:  # some writers give the text in <v> too: it counts once
+            self._is_inline, self._repeated, self.text = True, self.text, ""
         elif name == _FORMULA:
             self._takes = True
         elif name == _ROW:
             self._begin_row(attributes)
         elif name == _MERGED:
-            self._merged.append(attributes["ref"])
+            self._add_merged(attributes.get("ref", ""))
         else:
             super().begin(name, attributes)
+            return
+        self._depth += 1
 
     @override
     def end(self, name: str) -> None:
-        self._takes = False
         if name == _CELL:
             self._end_cell()
         elif name == _FORMULA:
             self._formula, self.text = self.text, ""
         elif name == _ROW:
             self._end_row()
-        elif name != _VALUE:
-            super().end(name)
+        elif name == _INLINE and not self.text:
+            self._is_inline, self.text = False, self._repeated
+        super().end(name)
 
     @override
     def finish(self) -> None:
@@ -101,12 +114,18 @@ class SheetReader(PartReader):
                 doubts[place] = self._uncalculated(name)
         self._spread_merged()
 
+    def _add_merged(self, cells: str) -> None:
+        if ":" in cells:  # a range of one cell, or of none, merges nothing
+            self._merged.append(cells.replace("$", "").upper())
+        if len(self._merged) > self._cells_max:
+            raise WorkbookUnreadableError(DAMAGED)
+
     def _begin_row(self, attributes: dict[str, str]) -> None:
-        self._line = int(attributes.get("r", self._line + 1))
+        self._line = parse_index(attributes.get("r"), self._line + 1)
         if not 1 <= self._line <= _ROWS_MAX:
             raise WorkbookUnreadableError(DAMAGED)
         self._place, self._cells, self._doubts, self._exact = 0, [], {}, set()
-        if attributes.get("hidden") in _YES or attributes.get("ht") == "0":
+        if parse_flag(attributes.get("hidden")) or _NO_HEIGHT.fullmatch(attributes.get("ht", "")):
             text = f"Row {self._line} {self._where} is hidden: show it if it is meant, or delete it."
             self._doubts[-1] = Doubt(text)
 
@@ -138,27 +157,39 @@ class SheetReader(PartReader):
 
     def _said(self, place: int, name: str) -> str:
         """What the open cell shows, as near as its value and format tell."""
-        kind, style, text = self._cell.get("t", "n"), int(self._cell.get("s", "0")), self.text
+        kind, text = "inlineStr" if self._is_inline else self._cell.get("t") or "n", self.text
         if self._formula is not None and not self._is_worked_out(place, name, text, kind):
             return (
                 f"={self._formula}" if _CONSTANT.fullmatch(self._formula) else f"={shortened(self._formula)}"
             )
-        if not text:
+        if not text or text.isspace():
             return ""
-        is_struck = self.is_struck or self._looks[style].is_struck
+        style = self._cell.get("s", "")
+        show, is_struck = self._styles.get(style) or self._load_style(style)
+        is_struck = is_struck or self.is_struck
         if kind == "s":
-            text, is_part_struck = self._book.texts[int(text)]
+            text, is_part_struck = self._book.texts[parse_index(text)]
             is_struck = is_struck or is_part_struck
         elif kind == "n":
-            text = self._number(text, style, place, name)
+            text = self._number(text.strip(), show, place, name)
         elif kind == "b":
-            text = "TRUE" if text == "1" else "FALSE"
+            text = "TRUE" if parse_flag(text) else "FALSE"
         else:
-            text = unescaped(text)
+            text = show_iso_date(text) if kind == "d" else unescaped(text)
         if is_struck:
             said = f"The cell {name} {self._where} is struck through: delete the row, or take the line out."
             self._doubts.setdefault(place, Doubt(said, once="struck"))
         return text
+
+    def _load_style(self, style: str) -> tuple[Callable[[str], str], bool]:
+        """Return how a style shows numbers, and whether it strikes through. Undefined ones are plain."""
+        looks = self._book.looks
+        number = len(looks) if style == "-1" else parse_index(style)
+        look = looks[number] if number < len(looks) else CellStyle()
+        found = shown_by(look, since_1904=self._book.since_1904), look.is_struck
+        if len(self._styles) <= len(looks):
+            self._styles[style] = found
+        return found
 
     def _is_worked_out(self, place: int, name: str, text: str, kind: str) -> bool:
         """Whether a formula has its value. Programs that do not calculate leave it out, or write 0."""
@@ -173,8 +204,10 @@ class SheetReader(PartReader):
             self._zeros.append((self._doubts, place, name))
         return True
 
-    def _number(self, number: str, style: int, place: int, name: str) -> str:
-        text = self._shown[style](number)
+    def _number(self, number: str, show: Callable[[str], str], place: int, name: str) -> str:
+        if not number.isdecimal() and not _NUMBER.fullmatch(number):
+            return unescaped(number)  # a text whose writer left out the type: the mapping judges it
+        text = show(number)
         if len(text) > DIGITS_MAX and abs(float(number)) >= 10**DIGITS_MAX:
             said = (
                 f"The cell {name} {self._where} has a number of more than {DIGITS_MAX} digits, which Excel "
@@ -227,7 +260,10 @@ class SheetReader(PartReader):
 @lru_cache(maxsize=1024)
 def _place(letters: str) -> int:
     """The place of a column from 0: 27 for AB."""
+    found = _COLUMN.fullmatch(letters)
+    if found is None:
+        raise WorkbookUnreadableError(DAMAGED)
     place = 0
-    for letter in letters:
+    for letter in found[1].upper():
         place = place * 26 + ord(letter) - ord("A") + 1
     return place - 1
