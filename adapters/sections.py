@@ -16,13 +16,16 @@ from typing import Any, BinaryIO, Final, Protocol, TypeAlias, runtime_checkable
 from pydantic import BaseModel, ConfigDict, NonNegativeInt, ValidationError
 
 from adapters.format import Decoded, Format
-from canonical.problems import Problem
+from canonical.problems import Problem, Rule
 
 SECTION_BYTES: Final = 250_000
 """How many bytes of a file are read at once; a section ends with the message in which it has so many."""
 
 ROWS_MAX: Final = 2_000_000
 """Of a file, unless its layout has a limit of its own."""
+
+NO_SECTION: Final = Problem(field="file", rule=Rule.STRUCTURE, text="This is no section of a file.")
+"""The rejection of bytes that begin like a stored section, and that no survey can have made."""
 
 _BUCKETS: Final = 64
 _MARK: Final = b"\0yakujo section\n"

@@ -249,6 +249,16 @@ def test_a_large_file_of_blocks_is_cut_between_them(families: tuple, monkeypatch
     assert tuple(each for part in parts for each in part) == codec.decode(raw)
 
 
+def test_bytes_that_imitate_a_section_are_rejected(families: tuple):
+    _, codec = families
+    raw = codec.encode(codec.decode(FAMILIES))
+    [section] = codec.survey(BytesIO(raw)).sections
+    body = raw[section.start : section.end]
+    for known, content in (({}, b""), ({}, body[:5]), ({}, raw), ({"between": -99}, body)):
+        [message] = codec.decode_section(section.model_copy(update={"known": section.known | known}), content)
+        assert message.problems[0].text == "This is no section of a file."
+
+
 @pytest.mark.parametrize(
     ("lost", "cause"),
     [

@@ -243,11 +243,14 @@ def test_what_only_looks_like_a_section():
     made = codec()
     file = io.BytesIO((HEADER + ROWS).encode())
     [first, *_] = made.survey(file).sections
-    for known in ({}, {"encoding": "zip"}, {**first.known, "encoding": "rot13"}):
+    changes = [{"encoding": "rot13"}, {"delimiter": ""}, {"marks": "\\"}, {"places": {}}, {"lead": 99}]
+    changes += [{"width": 10**12}, {"needed": [-99]}]
+    for known in ({}, {"encoding": "zip"}, *(first.known | change for change in changes)):
         section, body = opened(packed(first.model_copy(update={"known": known}), file, DIGEST))
         assert section is not None
         [told] = made.decode_section(section, body)
         assert told.problems
+    assert made.decode_section(first, b"")[0].problems
     assert opened(b"\0yakujo section\n{}\nrows")[0] is None
 
 

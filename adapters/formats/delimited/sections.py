@@ -16,7 +16,7 @@ from typing import BinaryIO, Final, Literal, TypeAlias
 from pydantic import BaseModel, ValidationError
 
 from adapters.formats.delimited.agreement import is_as_above
-from adapters.formats.delimited.cells import said_in
+from adapters.formats.delimited.cells import QUOTES, said_in
 from adapters.formats.delimited.columns import FileHeader, fitted
 from adapters.formats.delimited.errors import is_error
 from adapters.formats.delimited.figures import DecimalCommas, with_points
@@ -49,7 +49,7 @@ from adapters.formats.delimited.rows import (
 )
 from adapters.formats.delimited.rows_above import RowsAbove
 from adapters.formats.delimited.rows_of_no_trade import Claims, check_above, says_nothing
-from adapters.sections import ROWS_MAX, Keys, Place, Section, Survey, cut
+from adapters.sections import NO_SECTION, ROWS_MAX, Keys, Place, Section, Survey, cut
 from canonical.problems import Problem, Rule
 
 _READ_BYTES: Final = 1 << 18
@@ -128,6 +128,19 @@ class _FileFacts(BaseModel):
     is_spaced: bool = False
     marks: str = ""
 
+    def fits(self, layout: DelimitedLayout) -> bool:
+        """Check that a survey could have found these facts: a client can imitate a section."""
+        places = (*self.places.values(), *self.needed, *self.pointed, *self.own, self.lead)
+        return (
+            len(self.delimiter) == 1
+            and self.delimiter not in f"{layout.quote}\r\n"
+            and self.marks in ("", *(QUOTES if layout.quote else ()))
+            and {*layout.group_by} <= self.places.keys() <= {*layout.columns}
+            and self.width <= max(layout.limits.columns_max, len(layout.columns))
+            and all(0 <= place < self.width for place in places)
+            and len(places) <= 5 * self.width
+        )
+
 
 def surveyed(file: BinaryIO, layout: DelimitedLayout) -> Survey:
     """See SectionedFormat.survey."""
@@ -159,8 +172,9 @@ def rows_of_section(
     try:
         known = _FileFacts.model_validate(section.known)
     except ValidationError as error:  # somebody else made it
-        problem = Problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text="This is no section of a file.")
-        raise FileRefusedError(problem) from error
+        raise FileRefusedError(NO_SECTION) from error
+    if not known.fits(layout):
+        raise FileRefusedError(NO_SECTION)
     header = FileHeader(**{each.name: getattr(known, each.name) for each in fields(FileHeader)})
     layout = layout.model_copy(update={"delimiter": known.delimiter})
     errors = "replace" if known.encoding.startswith("utf-16") else "surrogateescape"
@@ -168,7 +182,10 @@ def rows_of_section(
     lines = usual(lines, layout, is_spaced=known.is_spaced, marks=known.marks)
     above = RowsAbove(header, layout)  # a section begins with a message
     rows = (above.complete(with_points(row, header, layout)) for row in scan(lines, layout, section.line))
-    return header, [fitted(row, header) for row in rows if not says_nothing(row, header)]
+    found = [fitted(row, header) for row in rows if not says_nothing(row, header)]
+    if not found:
+        raise FileRefusedError(NO_SECTION)
+    return header, found
 
 
 def _characters(encoding: str, head: bytes) -> tuple[bytes, str]:

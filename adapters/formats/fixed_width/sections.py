@@ -8,7 +8,7 @@ from decimal import Decimal, InvalidOperation
 from functools import cached_property
 from typing import BinaryIO, Final
 
-from pydantic import BaseModel, ValidationError
+from pydantic import BaseModel, Field, ValidationError
 
 from adapters.format import Decoded, Fields
 from adapters.formats.fixed_width.format import (
@@ -24,7 +24,7 @@ from adapters.formats.fixed_width.format import (
 )
 from adapters.formats.fixed_width.layout import Counted, FieldOfRecord, FixedWidthLayout, Role
 from adapters.formats.fixed_width.values import said
-from adapters.sections import ROWS_MAX, Keys, Place, Section, Survey, cut
+from adapters.sections import NO_SECTION, ROWS_MAX, Keys, Place, Section, Survey, cut
 from canonical.problems import Problem, Rule
 
 WHOLE_BYTES_MAX: Final = 20_000_000
@@ -37,7 +37,7 @@ _END_BYTES: Final = 1_000
 class _RecordFacts(BaseModel):
     """What a section must know of its file. between: the bytes from one record to the next."""
 
-    between: int
+    between: int = Field(ge=0, le=2)
     around: dict[Role, dict[str, str]]
 
 
@@ -60,17 +60,23 @@ class SectionedFixedWidth(FixedWidth):
         size = self._layout.record_bytes
         try:
             known = _RecordFacts.model_validate(section.known)
-            starts = range(0, len(raw), size + known.between)
-            records = self._read_all([raw[at : at + size] for at in starts], section.line + 1)
-            around: dict[Role, RecordRead] = {
-                role: RecordRead(0, role, dict(fields)) for role, fields in known.around.items()
-            }
-            return tuple(self._told(records, around))
-        except ValidationError:  # somebody else made it
-            problem = Problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text="This is no section of a file.")
+            cells = [raw[at : at + size] for at in range(0, len(raw), size + known.between)]
+            around = {role: RecordRead(0, role, dict(fields)) for role, fields in known.around.items()}
+            if self._is_section(cells, around):
+                return tuple(self._told(self._read_all(cells, section.line + 1), around))
+            problem = NO_SECTION
+        except ValidationError:
+            problem = NO_SECTION
         except RecordsRefusedError as refused:
             problem = refused.problem
         return (Decoded(self._layout.name, {}, (problem,)),)
+
+    def _is_section(self, records: list[bytes], around: dict[Role, RecordRead]) -> bool:
+        """Check that a survey could have cut this section: a client can send bytes that look like one."""
+        body: tuple[Role, ...] = ("parent", "detail")
+        size = self._layout.record_bytes
+        is_whole = all(len(record) == size and self._role_of(record) in body for record in records)
+        return bool(records) and is_whole and around.keys() == self._starts.keys() - body
 
     def _surveyed(self, file: BinaryIO, size: int) -> Survey:
         """Raises RecordsRefusedError where the file is wrong, or cannot be cut."""
