@@ -22,6 +22,13 @@ class Movement(Term):
     DELIVER = "deliver"  # MT543, DELI
 
 
+class QuantityType(Term):
+    """How a security is counted and priced."""
+
+    UNITS = "units"  # UNIT, with an actual price
+    FACE_AMOUNT = "face_amount"  # FAMT, with a price in percent
+
+
 class SettlementInstruction(Canonical):
     """One message to a custodian.
 
@@ -29,6 +36,7 @@ class SettlementInstruction(Canonical):
     who instructs; counterparty: the other side of the trade. common: a reference that both sides state.
     price: None where parts of the fund have several. own, other: where the securities of the two sides come
     from or go to; `own.agent` is the custodian itself. place: the depository.
+    quantity_type: set by the node that sends the instruction, and never on the ledger.
     """
 
     function: Function
@@ -43,6 +51,7 @@ class SettlementInstruction(Canonical):
     terms: Terms
     account: FundAccount
     quantity: Quantity
+    quantity_type: QuantityType | None = None
     price: Price | None = None
     gross: Charge | None = None
     commission: Charge
@@ -53,3 +62,8 @@ class SettlementInstruction(Canonical):
     place: Reference | None = None
     own: SettlementSide | None = None
     other: SettlementSide | None = None
+
+    @property
+    def has_interest(self) -> bool:
+        """Whether accrued interest is paid."""
+        return self.accrued is not None and self.accrued.amount > 0

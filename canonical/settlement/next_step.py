@@ -20,7 +20,7 @@ from canonical.settlement.instruction import Function, SettlementInstruction
 class Standing(Term):
     """How an instruction stands with the custodian."""
 
-    INCOMPLETE = "incomplete"  # nobody was told: details are missing without which it would be refused
+    INCOMPLETE = "incomplete"  # nobody was told: details are missing, or the kind of security is in doubt
     INSTRUCTED = "instructed"  # told, and not refused so far
     REFUSED = "refused"  # the custodian does not carry it out: a corrected one takes its place
     CANCELLING = "cancelling"  # to be taken back: the custodian has not confirmed that yet
@@ -86,7 +86,7 @@ def standing_of(
 def _says_the_same(due: SettlementInstruction, told: SettlementInstruction) -> bool:
     """Whether both are one instruction: a firm whose BIC is another since is still the same."""
     sides = replace(due, owner=told.owner, counterparty=told.counterparty)
-    return replace(sides, reference=told.reference) == told
+    return replace(sides, reference=told.reference, quantity_type=told.quantity_type) == told
 
 
 def _numbered(due: SettlementInstruction, number: int) -> SettlementInstruction:

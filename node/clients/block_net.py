@@ -18,10 +18,29 @@ from canonical.problems import Problem, Rule
 from canonical.rules import Rules
 from canonical.rules.rounding import Mode
 from canonical.trade import Side
+from node.clients.scale import StatedAmount, scale_fault
 
 BLOCK_NET = "@block_net"  # mappings put it beside the block, for this alone
 _NEAR = (0, 1, -1)  # units by which the rounding of the tax moves the commission
 _ROUNDED_PER_FUND = 2  # gross amount and tax, each by less than the smallest unit of its currency
+
+
+def wrong_scale(document: Tree, whole: Tree) -> Sequence[Problem]:
+    """Report a net amount in another unit than quantity x price: such a difference is no commission."""
+    block, side = document.get("block", {}), document.get("terms", {}).get("side")
+    if not _has_value(block) or block["price"].get("currency") != whole["currency"]:
+        return ()
+    funds = document.get("funds", ())
+    stated = [fund.get(name) for fund in funds for name in ("commission", "consumption_tax")]
+    charges = _sum_of([*stated, *(fee.get("charge") for fund in funds for fee in fund.get("fees", ()))])
+    added = _sum_of([fund.get("accrued") for fund in funds]) + (charges if side == Side.BUY else -charges)
+    value = block["quantity"] * block["price"]["value"]
+    text = scale_fault(StatedAmount("net", whole["amount"], whole["currency"], value, added))
+    return (Problem(field=BLOCK_NET, path="block.net", rule=Rule.SUM, text=text),) if text else ()
+
+
+def _sum_of(amounts: Sequence[Tree | None]) -> Decimal:
+    return sum((one["amount"] for one in amounts if one and "amount" in one), Decimal(0))
 
 
 def share_out(document: Tree, whole: Tree, given: Sequence[Tree], rules: Rules) -> Sequence[Problem]:

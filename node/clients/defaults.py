@@ -24,7 +24,7 @@ from canonical.problems import Problem, Rule
 from canonical.rules import Rules
 from canonical.rules.rounding import Mode
 from canonical.trade import Side
-from node.clients.block_net import BLOCK_NET, share_out
+from node.clients.block_net import BLOCK_NET, share_out, wrong_scale
 from node.clients.code_lookup import Directory, valid
 from node.clients.percent_as_rate import percent_as_rate
 from node.clients.several_firms import several_firms
@@ -68,6 +68,8 @@ class Completion:
         whole, funds = document.pop(BLOCK_NET, None), document.get("funds", ())
         open_funds = [{**fund} for fund in funds if "net" not in fund] if whole else []
         self._complete(document)
+        if whole and not problems:
+            problems += wrong_scale(document, whole)
         if open_funds and not problems:
             rules = self._directory.rules_of(document) or Rules()
             problems += share_out(document, whole, open_funds, rules)

@@ -7,6 +7,7 @@ instruction_grants(view, lei, grantee)           the past, for an SP that acts f
 
 import datetime
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
@@ -98,7 +99,8 @@ def _told(view: View, lei: str) -> Iterator[tuple[datetime.date, Told]]:
     for raw, trade, account, number, position, latest, standing, text in each(view.connection, _TOLD, lei):
         entry = decode_entry(raw)
         assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
-        instruction = SettlementInstruction.model_validate_json(text)
+        # Nodes of earlier releases would pass over a note with the quantity's type.
+        instruction = replace(SettlementInstruction.model_validate_json(text), quantity_type=None)
         yield (
             entry.day,
             Told(

@@ -1,5 +1,6 @@
 """Whether the prices of a sample are money, or percent of a face amount as those of bonds are."""
 
+import re
 from collections.abc import Mapping
 from decimal import Decimal
 from typing import Final
@@ -12,6 +13,19 @@ _QUANTITIES: Final = (FUND + "quantity", "block/quantity")
 _AMOUNTS: Final = (FUND + "gross", FUND + "net")
 _PERCENT: Final = (Decimal("0.005"), Decimal("0.02"))
 """What part of quantity x price a bond's amount is: a hundredth, with interest and commission."""
+_OF_BONDS: Final = re.compile(r"[%％]|percent|face|nominal|\bpar\b|par.?amount|額面", re.IGNORECASE)
+
+
+def converter_of_uploaded_prices(found: Mapping[str, Column]) -> str:
+    """Choose how an upload's prices are read: in percent only if its columns also speak of bonds.
+
+    Nobody reviews the mapping of an upload, and prices in pence give the same ratio.
+    """
+    names = (found[to].name for to in (_PRICE, *_QUANTITIES) if to in found)
+    has_interest = FUND + "accrued" in found and any(numbers(found[FUND + "accrued"]))
+    return (
+        converter_of_prices(found) if has_interest or any(map(_OF_BONDS.search, names)) else "grouped_price"
+    )
 
 
 def converter_of_prices(found: Mapping[str, Column]) -> str:

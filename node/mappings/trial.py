@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 from decimal import Decimal
+from functools import partial
 from typing import Any
 
 from adapters.format import Decoded
@@ -18,6 +19,7 @@ from adapters.mapping.mapping import (
     ZONE,
     Complete,
     Read,
+    located,
     read,
 )
 from adapters.mapping.parts import gather
@@ -33,6 +35,8 @@ from node.base.printed import PrintedModel
 from node.clients.code_lookup import Directory
 from node.clients.defaults import DoubleCheck
 from node.clients.parsing import text_at
+from node.clients.scale import cause_of
+from node.clients.self_check import self_checked
 from node.inbound.multipart import place_of_part
 from node.mappings.chosen import ChosenMapping, NoMappingError
 from node.network.network_file import Network
@@ -167,10 +171,13 @@ def _unread(message: Decoded, mappings: Mapping[str, ChosenMapping]) -> TriedMes
 
 
 def _tried(chosen: ChosenMapping, parts: Sequence[Decoded], complete: Complete) -> TriedMessage:
-    said = reading(chosen, parts, complete)
+    locate = partial(located, chosen.mapping, parts, given_to(chosen))
+    said = self_checked(chosen.mapping, parts, reading(chosen, parts, complete), locate)
     goes_on = _goes_on(chosen.mapping.parts, parts)
     if goes_on:  # the rest of the sum comes with the other parts
-        said = replace(said, problems=tuple(p for p in said.problems if p.rule is not Rule.SUM))
+        said = replace(
+            said, problems=tuple(p for p in said.problems if p.rule is not Rule.SUM or cause_of(p))
+        )
     return TriedMessage(
         line=parts[0].line,
         message=parts[0].message,

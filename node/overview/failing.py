@@ -122,6 +122,8 @@ def _instructed(trade: IndexedTrade, one: Settling, reader: Role, name: str) -> 
     if one.is_second:
         yield Trouble(trade, one.account, None, Acts.YOU, words.settles_twice())
     match one.standing:
+        case Standing.INCOMPLETE if one.doubt is not None:
+            yield Trouble(trade, one.account, None, Acts.YOU, words.kind_in_doubt(one.doubt))
         case Standing.INCOMPLETE:
             for field in one.lacks:
                 acts = _of_owner(knows_best(field), reader)

@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from canonical.market import DETAILS
 from canonical.rules import SETTLEMENT_FIELDS
+from canonical.settlement.quantity_type import DOUBTS, KindDoubt
 from node.overview import japanese
 from node.overview.today import Acts, Words
 
@@ -144,6 +145,18 @@ def missing(field: str, acts: Acts, name: str) -> Said:
             en=f"State it in your message or your standing details, or have {name} state it.",
             ja=f"電文か決済先の登録で指定するか、{name}に指定を依頼してください。",
         ),
+    )
+
+
+def kind_in_doubt(doubt: KindDoubt) -> Said:
+    """Describe an instruction that is held because the kind of security is in doubt."""
+    (reason, reason_ja), (step, step_ja) = DOUBTS[doubt]
+    return Said(
+        Words(
+            en=f"Your custodian was not instructed: {reason}.",
+            ja=f"カストディアンへの指図を保留しています。{reason_ja}。",
+        ),
+        Words(en=f"{step[0].upper()}{step[1:]}.", ja=f"{step_ja}。"),
     )
 
 

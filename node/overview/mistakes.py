@@ -4,6 +4,9 @@ import re
 from typing import Final
 
 from canonical.problems import Problem, Rule
+from node.clients.minor_units import minor_unit_in
+from node.clients.scale import cause_of
+from node.clients.security_kind import ASK_FOR_PRICE_TYPE
 
 NO_FIELDS: Final = ("file", "row", "message")
 """What a problem names as its field where it stands at none."""
@@ -41,6 +44,8 @@ _RULES: Final = {
 
 def mistake(problem: Problem) -> str:
     """What is wrong, and what to do where that does not go without saying."""
+    if text := of_units(problem):
+        return text
     if problem.rule is Rule.MALFORMED:
         return _malformed(problem)
     if parts_of(problem) & {"net"} and problem.rule is Rule.SUM:
@@ -48,6 +53,20 @@ def mistake(problem: Problem) -> str:
     if parts_of(problem) & {"instrument"} and problem.rule is Rule.UNKNOWN_CODE:
         return _RULES[Rule.UNKNOWN_INSTRUMENT]
     return _RULES[problem.rule]
+
+
+def of_units(problem: Problem) -> str:
+    """Translate a problem with the unit of a price or an amount; empty for other problems."""
+    if (cause := cause_of(problem)) is not None:
+        return cause.japanese
+    if (unit := minor_unit_in(problem)) is not None:
+        return (
+            f"{unit.minor_ja}建ては使えません。通貨を{unit.currency}とし、単価を100で割って、"
+            f"金額も{unit.major_ja}建てにしてください。"
+        )
+    if problem.text.endswith(ASK_FOR_PRICE_TYPE):
+        return "債券の単価の単位が不明です。額面に対する%なら423=1、1単位あたりなら423=2を指定してください。"
+    return ""
 
 
 def _malformed(problem: Problem) -> str:

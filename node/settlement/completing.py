@@ -37,7 +37,7 @@ def completed(
         told = before[-1].instruction
         as_told = replace(due, place=due.place or told.place, own=due.own or told.own)
         if before[-1].standing not in _UNTOLD or (
-            _is_unchanged(as_told, before[-1]) and _is_left_to_people(connection, before[-1], time_zone)
+            _is_unchanged(as_told, before[-1]) and is_left_to_people(connection, before[-1], time_zone)
         ):
             return as_told
     traded = Traded(
@@ -59,7 +59,7 @@ def _is_unchanged(due: SettlementInstruction, last: Instructed) -> bool:
     return next_instruction(due, [replace(last, standing=Standing.INSTRUCTED)]) is None
 
 
-def _is_left_to_people(connection: sqlite3.Connection, last: Instructed, time_zone: str) -> bool:
+def is_left_to_people(connection: sqlite3.Connection, last: Instructed, time_zone: str) -> bool:
     """Whether people may have settled by hand what no custodian carries out."""
     if last.standing is Standing.REFUSED:
         return True

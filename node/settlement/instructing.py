@@ -9,6 +9,7 @@ agreed before or after has been instructed otherwise, and stays out of this, wha
 
 import sqlite3
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from pydantic_core import from_json
 
@@ -20,18 +21,22 @@ from canonical.message import Role
 from canonical.result import OUTCOME, Result, TradeStatus
 from canonical.settlement.agreed import agreed_funds
 from canonical.settlement.identifiers import unique_trade_identifier
-from canonical.settlement.instruction import Function, Movement, SettlementInstruction
+from canonical.settlement.instruction import Function, Movement, QuantityType, SettlementInstruction
 from canonical.settlement.next_step import Instructed, Standing, next_instruction, taking_back
+from canonical.settlement.quantity_type import KindDoubt, KindEvidence, decide_quantity_type
 from canonical.settlement.would_fail import lacking
 from canonical.submission import SUBMISSION, Submission
 from canonical.trade import Side
+from node.clients.client import Client
 from node.clients.known_fields import is_known_to_all
 from node.clients.served import Served
 from node.outbound.deliveries import Deliveries
 from node.publishing.outbox import queue_public
 from node.register.register import Register
 from node.sealing.document import Document
-from node.settlement.completing import completed
+from node.settlement.completing import completed, is_left_to_people
+from node.settlement.kind_evidence import collect_evidence
+from node.settlement.kind_holds import clear_hold, held_trades, record_hold, tell_holds
 from node.settlement.missing_custodians import (
     have_wait,
     tell_missing_custodians,
@@ -72,6 +77,12 @@ _HELD = """
     SELECT DISTINCT trade FROM instruction WHERE institution = ? AND standing = 'incomplete' ORDER BY trade
 """
 _LEAVE = "UPDATE instruction SET standing = ? WHERE reference = ?"
+_RESTATE = """
+    UPDATE instruction SET standing = ?, rowid = (SELECT MAX(rowid) + 1 FROM instruction) WHERE reference = ?
+"""
+"""The new rowid tells the index of trades that something has changed without an entry of the ledger."""
+_TYPED = "UPDATE instruction SET instruction = ? WHERE reference = ?"
+_STANDING = "SELECT standing FROM instruction WHERE reference = ?"
 _LATEST = "SELECT COALESCE(MAX(latest), -1) FROM instruction WHERE institution = ? AND trade = ?"
 _FINAL_SINCE = """
     SELECT DISTINCT trade FROM outcome JOIN decided USING (position)
@@ -90,6 +101,7 @@ class Instructing:
         self._deliveries = deliveries
         self._said = set[str]()
         self._looked_among: Served | None = None  # for whoever takes what has waited
+        self._evidence: tuple[str, dict[str, KindEvidence]] = ("", {})  # of the last result, by its id
 
     def say_begun(self, connection: sqlite3.Connection, sp: str, size: int) -> None:
         """Have the ledger say for whom custodians are instructed from here on. sp: this one. size: of it."""
@@ -130,28 +142,62 @@ class Instructing:
         for key in sorted(due.keys() | before.keys()):
             known = before.get(key, [])
             agreed = completed(connection, due[key], known, zone) if key in due else None
-            instruction = next_instruction(agreed, known)
-            if instruction is not None:
-                _write_down(connection, told, key, instruction)
-                if not _is_held(told, instruction):
-                    self._send(connection, told, instruction)
-            elif has_settled_otherwise(agreed, known):
-                connection.execute(_LEAVE, (Standing.KEPT.value, known[-1].instruction.reference))
+            self._go_on_with_fund(connection, told, key, agreed, known)
+
+    def _go_on_with_fund(
+        self,
+        connection: sqlite3.Connection,
+        told: Result,
+        key: str,
+        agreed: SettlementInstruction | None,
+        known: Sequence[Instructed],
+    ) -> None:
+        """Write down and send the next message for one fund. known: its instructions so far."""
+        instruction = next_instruction(agreed, known)
+        if known and _is_held_for_its_kind(told, known[-1]):
+            self._review_hold(connection, told, known[-1], is_due=bool(agreed) and not instruction)
+        if instruction is not None:
+            _write_down(connection, told, key, instruction)
+            if not _is_held(told, instruction):
+                self._send(connection, told, instruction)
+        elif has_settled_otherwise(agreed, known):
+            connection.execute(_LEAVE, (Standing.KEPT.value, known[-1].instruction.reference))
 
     def complete(self, connection: sqlite3.Connection, lei: str) -> None:
         """Send what was held back, if an institution's book has now what was missing."""
         for (trade,) in each(connection, _HELD, lei):
             self.go_on(connection, lei, trade)
 
+    def _review_hold(
+        self, connection: sqlite3.Connection, told: Result, held: Instructed, *, is_due: bool
+    ) -> None:
+        """Send an instruction that was held for its kind, under the same reference, or hold it again.
+
+        is_due: whether it is still what the sides agree on; else its hold just ends.
+        """
+        instruction, lei = held.instruction, held.instruction.owner.lei or ""
+        was_held_here = clear_hold(connection, instruction.reference)
+        if not is_due or not (was_held_here or self._deliveries.speaks_here(connection, lei)):
+            return
+        if is_left_to_people(connection, held, self._register.now.time_zone):
+            record_hold(connection, instruction.reference, KindDoubt.OVERDUE)
+            return
+        connection.execute(_RESTATE, (Standing.INSTRUCTED.value, instruction.reference))
+        self._send_from_here(connection, told, instruction)
+
     def _said_before(self, connection: sqlite3.Connection, result: Result) -> list[Submission]:
         """What earlier results of the trade and its halves rested on, in order, as far as still there."""
+        raws = self._sources_before(connection, result)
+        return [SUBMISSION.validate_json(text) for raw in raws for (text,) in each(connection, _SAID, raw)]
+
+    def _sources_before(self, connection: sqlite3.Connection, result: Result) -> dict[str, None]:
         half, raws = self._deliveries.recorded(connection, half_key(result.trade)), dict[str, None]()
         other = half.other if isinstance(half, Half) else None
         for outcome, *_ in each(connection, _EARLIER, result.trade, other, result.position):
             told = from_json(outcome)
             resting = [told["block"], *told["funds"]]
             raws |= dict.fromkeys(source["raw"] for one in resting for source in one.get("sources", ()))
-        return [SUBMISSION.validate_json(text) for raw in raws for (text,) in each(connection, _SAID, raw)]
+        return raws
 
     def _due(
         self, lei: str, agreed: Result, said: Sequence[Submission], before: Sequence[Submission]
@@ -195,9 +241,13 @@ class Instructing:
 
     def _send(self, connection: sqlite3.Connection, told: Result, instruction: SettlementInstruction) -> None:
         """Send an instruction where that is this SP's part."""
+        if self._deliveries.speaks_here(connection, instruction.owner.lei or ""):
+            self._send_from_here(connection, told, instruction)
+
+    def _send_from_here(
+        self, connection: sqlite3.Connection, told: Result, instruction: SettlementInstruction
+    ) -> None:
         lei = instruction.owner.lei or ""
-        if not self._deliveries.speaks_here(connection, lei):
-            return
         is_told = self._hand_over(connection, told, instruction)
         if not is_told and not self._deliveries.is_restoring():  # what went out before is not sent again
             have_wait(connection, lei, instruction.reference)
@@ -205,21 +255,69 @@ class Instructing:
     def _hand_over(
         self, connection: sqlite3.Connection, told: Result, instruction: SettlementInstruction
     ) -> bool:
-        """Queue a message for the custodians that it is for; whether there is one."""
+        """Queue a message for the custodians that it is for, or hold it; whether there is a custodian."""
         found = self._deliveries.holders(connection, instruction)
+        if not found:
+            return False
+        if instruction.function is Function.CANCEL:
+            instruction = _as_it_was_sent(instruction)
+        else:
+            kind = self._quantity_type(connection, told, instruction, found)
+            if isinstance(kind, KindDoubt):
+                self._hold(connection, told, instruction, kind)
+                return True
+            instruction = replace(instruction, quantity_type=kind)
+            if kind is QuantityType.FACE_AMOUNT or instruction.has_interest:  # plain shares need no record
+                connection.execute(_TYPED, (canonical_bytes(instruction).decode(), instruction.reference))
         for client in found:
             self._deliveries.queue_instruction(connection, client, told, instruction)
-        return bool(found)
+        return True
+
+    def _quantity_type(
+        self,
+        connection: sqlite3.Connection,
+        told: Result,
+        instruction: SettlementInstruction,
+        custodians: Sequence[Client],
+    ) -> QuantityType | KindDoubt:
+        """Decide by the trade's messages and the custodians' lists."""
+        if self._evidence[0] != told.id:
+            resting = (*told.block.sources, *(one for fund in told.funds for one in fund.sources))
+            sources = self._sources_before(connection, told) | dict.fromkeys(one.raw for one in resting)
+            served, network = self._deliveries.served, self._register.now
+            self._evidence = told.id, collect_evidence(connection, served, network, told, sources)
+        listed = (one.settings.securities.quantity_type(instruction.terms.instrument) for one in custodians)
+        evidence = self._evidence[1][instruction.owner.lei or ""]
+        return decide_quantity_type(instruction, evidence, {one for one in listed if one is not None})
+
+    def _hold(
+        self,
+        connection: sqlite3.Connection,
+        told: Result,
+        instruction: SettlementInstruction,
+        doubt: KindDoubt,
+    ) -> None:
+        """Hold an instruction. One that was taken back while it waited for a custodian's file just ends."""
+        reference = instruction.reference
+        if each(connection, _STANDING, reference) == [(Standing.CANCELLING.value,)]:
+            connection.execute(_RESTATE, (Standing.CANCELLED.value, reference))
+            self.go_on(connection, instruction.owner.lei or "", told.trade)
+        else:
+            record_hold(connection, reference, doubt)
+            connection.execute(_RESTATE, (Standing.INCOMPLETE.value, reference))
 
     def look_for_custodians(self, connection: sqlite3.Connection, sp: str) -> None:
-        """Send what has waited for a custodian's file, and tell people where one is missing. sp: this one."""
+        """Send what has waited for a custodian's file or list; raise alarms for the rest. sp: this one."""
         known, served = self._deliveries.instructing(), self._deliveries.served
+        for lei, trade, _ in held_trades(connection) if served is not self._looked_among else ():
+            self.go_on(connection, lei, trade)
         for reference, lei in waiting(connection) if served is not self._looked_among else ():
             wanted = _still_wanted(connection, lei, reference) if lei in known else ()
             if lei in known and all(self._hand_over(connection, *one) for one in wanted):
                 waits_no_more(connection, reference)
         self._looked_among = served
         tell_missing_custodians(connection, sp, self._register.now, known)
+        tell_holds(connection, self._register.now)
 
 
 def _write_down(
@@ -271,6 +369,20 @@ def _is_held(told: Result, instruction: SettlementInstruction) -> bool:
     """Whether details are missing that the network's messages can state: without them it is not sent."""
     is_new = instruction.function is Function.NEW
     return is_new and is_known_to_all(told.contract) and bool(lacking(instruction))
+
+
+def _is_held_for_its_kind(told: Result, last: Instructed) -> bool:
+    return last.standing is Standing.INCOMPLETE and not _is_held(told, last.instruction)
+
+
+def _as_it_was_sent(cancellation: SettlementInstruction) -> SettlementInstruction:
+    """Give a cancellation the quantity type of its instruction, where this node has not recorded that.
+
+    Releases that recorded none sent a face amount exactly where there was accrued interest.
+    """
+    if cancellation.quantity_type is None and cancellation.has_interest:
+        return replace(cancellation, quantity_type=QuantityType.FACE_AMOUNT)
+    return cancellation
 
 
 def _movement(role: Role, side: Side) -> Movement:

@@ -8,9 +8,11 @@ from canonical.amounts import Money
 from canonical.settlement.answer import CustodianAnswer, Stage
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing
+from canonical.settlement.quantity_type import DOUBTS, KindDoubt
 from canonical.settlement.reason_words import LACKING, in_words
 from canonical.settlement.would_fail import Turn, lacking, who_acts
 from node.settlement.answers import answers_about
+from node.settlement.kind_holds import doubt_about
 from node.settlement.missing_custodians import waiting
 from node.settlement.settled_parts import settled_quantity
 from node.store.store import each
@@ -37,6 +39,7 @@ class Settling:
     lacks: the details without which it was not sent. settled: how much has, so far.
     turn: who must act on what the custodian said last. custodian: its BIC, where known.
     is_second: the custodian settles the one before it after all, which it had cancelled.
+    doubt: why it was not sent, where the kind of security is in doubt.
     """
 
     account: str
@@ -52,6 +55,7 @@ class Settling:
     turn: Turn = Turn.NOBODY
     custodian: str = ""
     is_second: bool = False
+    doubt: KindDoubt | None = None
 
 
 def settling(connection: sqlite3.Connection, institution: str, trade: str) -> tuple[Settling, ...]:
@@ -62,6 +66,9 @@ def settling(connection: sqlite3.Connection, institution: str, trade: str) -> tu
         told = SettlementInstruction.model_validate_json(text)
         answers = answers_about(connection, institution, reference)
         one = replace(_settling(told, Standing(standing), answers), is_second=bool(is_second))
+        if one.standing is Standing.INCOMPLETE and (doubt := doubt_about(connection, reference)):
+            (reason, reason_ja), (step, step_ja) = DOUBTS[doubt]
+            one = replace(one, doubt=doubt, lacks=(), why=((f"{reason}; {step}", f"{reason_ja}。{step_ja}"),))
         found.append(replace(one, why=(*one.why, _NO_FILE)) if reference in held_here else one)
     return tuple(found)
 

@@ -32,21 +32,11 @@ from adapters.unreadable import unreadable
 from canonical.identifiers import Bic, Lei
 from canonical.message import Kind
 from node.base.toml_files import WHOLE, faults_of
+from node.setup.addresses import MailAddress, WebAddress
 from node.setup.page_settings import CLOSED, PageSettings, Port
 from node.setup.people_files import PeopleFiles, people_beside
+from node.setup.security_list import SecurityList
 from node.setup.toml_folder import hidden, toml_files
-
-MailAddress = Annotated[
-    str,
-    like(r"[!-;=?A-~]{1,64}@[!-;=?A-~]{1,189}", "write an address alone, such as operations@sp1.example"),
-]
-WebAddress = Annotated[
-    str,
-    like(
-        r"https?://[^/?#@\s]+(/\S{0,2000})?",
-        "write a whole address without user and password, such as https://chat.example/hooks/operations",
-    ),
-]
 
 
 def _written_time(given: object) -> object:
@@ -131,6 +121,7 @@ class ClientSettings(Settings):
     result: the mapping that tells a third party that a trade is agreed, or that this does not hold any more.
     instructions: the mappings that write settlement instructions, for a custodian, trust bank or depository:
     of an agreed trade it gets one for each fund. Only with drop_copy = "agreed".
+    securities: which securities such a custodian settles by face amount, and which in units.
     missing_after_seconds: how long the messages of one trade wait for one another before the client hears
     which are missing.
     backup: this is where the institution comes when its other SP is down; from its first message here on, it
@@ -157,6 +148,7 @@ class ClientSettings(Settings):
     funds: tuple[Annotated[str, Field(min_length=1, max_length=64)], ...] = ()
     result: str = ""
     instructions: tuple[str, ...] = ()
+    securities: SecurityList = SecurityList()
     link: Annotated[LinkSettings, OneOf({kind: row.settings for kind, row in LINKS.items()})]
 
     @model_validator(mode="before")
@@ -198,6 +190,10 @@ class ClientSettings(Settings):
             raise ValueError('funds: only who has drop_copy = "agreed" hears of some funds alone')
         if self.instructions and self.drop_copy != "agreed":
             raise ValueError('instructions: they follow from agreed trades, so set drop_copy = "agreed"')
+        if (self.securities.face_amount or self.securities.units) and not self.instructions:
+            raise ValueError(
+                "securities: the list belongs in the file of a custodian, which has instructions"
+            )
         if self.instructions and self.format.unmapped:
             text = 'give the custodian a format with mappings, such as "iso20022", "swift_mt" or "json"'
             raise ValueError(f'instructions: format "{self.format.kind}" has none: {text}')

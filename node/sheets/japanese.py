@@ -7,7 +7,7 @@ from typing import Final
 
 from canonical.problems import Problem, Rule
 from node.overview.mistakes import mistake as found
-from node.overview.mistakes import parts_of
+from node.overview.mistakes import of_units, parts_of
 from node.sheets.mapping import BYTES_MAX, ROWS_MAX
 
 _FILE, _ROW = "file", "row"
@@ -35,6 +35,8 @@ _OF_FILE: Final = {
 
 def mistake(problem: Problem) -> str:
     """What is wrong, and what to do where that does not go without saying."""
+    if text := of_units(problem):
+        return text
     rule = problem.rule
     if problem.field == _FILE and rule in _OF_FILE:
         is_of_line = rule is Rule.STRUCTURE and problem.line is not None

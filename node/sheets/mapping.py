@@ -11,7 +11,7 @@ from canonical.message import Kind, Role
 from node.mappings.actions import actions_in, codes_of_sides
 from node.mappings.check import SIDE_OF_QUANTITY
 from node.mappings.meanings import ACTION, CURRENCY, EARLIER, FUND, SECURITY
-from node.mappings.prices import converter_of_prices
+from node.mappings.prices import converter_of_uploaded_prices
 from node.sheets.columns import PARTY, MeantColumns
 from node.sheets.days import in_full, plain_day
 from node.sheets.known import KnownNames
@@ -200,7 +200,7 @@ class SheetMapping:
     def _block(self) -> Iterator[Rule]:
         """Of the whole trade. Its quantity is that of its funds, where no column has it."""
         yield from self._column(BLOCK_QUANTITY, convert="grouped_decimal", required=True)
-        yield from self._column(PRICE, convert=converter_of_prices(self._meant.found), required=True)
+        yield from self._column(PRICE, convert=converter_of_uploaded_prices(self._meant.found), required=True)
 
     def _side_by_side(self) -> Iterator[Rule]:
         """The split of a trade whose funds have a column each, with the quantities that are any."""
@@ -238,7 +238,9 @@ class SheetMapping:
         yield from self._column(QUANTITY, "quantity", convert="grouped_decimal", required=True)
 
     def _money(self) -> Iterator[Rule]:
-        yield from self._column(PRICE, "price", convert=converter_of_prices(self._meant.found), required=True)
+        yield from self._column(
+            PRICE, "price", convert=converter_of_uploaded_prices(self._meant.found), required=True
+        )
         for name in ("gross", "accrued"):
             yield from self._column(FUND + name, name, convert=_MONEY)
         for to in (COMMISSION, TAX, NET):  # an empty cell may be nothing, or forgotten

@@ -4,6 +4,7 @@ import os
 from dataclasses import replace
 from datetime import date
 from decimal import Decimal
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -15,7 +16,7 @@ from canonical.amounts import Charge, Money, Price
 from canonical.identifiers import FundAccount, Instrument, Party
 from canonical.message import Role
 from canonical.settlement.identifiers import instruction_reference, unique_trade_identifier
-from canonical.settlement.instruction import Function, Movement, SettlementInstruction
+from canonical.settlement.instruction import Function, Movement, QuantityType, SettlementInstruction
 from canonical.settlement.next_step import Instructed, Standing, next_instruction, taking_back
 from canonical.trade import SettlementSide, Side, Terms
 from node.clients.client import Client
@@ -100,12 +101,13 @@ def test_it_is_valid_and_so_is_what_takes_it_back(standard: str, movement: Movem
 def test_a_bond_is_instructed_by_its_face_amount(
     standard: str, share: tuple[str, ...], bond: tuple[str, ...]
 ):
-    """Interest has accrued on it. A custodian rejects a number of units of it."""
+    """A custodian rejects a number of units of it. Accrued interest says nothing of the kind."""
     custodian = custodian_of(standard, {})
     price = Price(value=Decimal("0.985"), currency="EUR")
-    for accrued, expected in ((None, share), (Decimal(0), share), (Decimal("1.2"), bond)):
+    kinds = ((QuantityType.UNITS, share), (QuantityType.FACE_AMOUNT, bond))
+    for (kind, expected), accrued in product(kinds, (None, Decimal(0), Decimal("1.2"))):
         charge = Charge(amount=accrued, currency="EUR") if accrued is not None else None
-        told = replace(instruction(Movement.RECEIVE), price=price, accrued=charge)
+        told = replace(instruction(Movement.RECEIVE), price=price, accrued=charge, quantity_type=kind)
         [raw] = custodian.instruct(told)
         [read] = custodian.decode(raw)
         assert read.problems == read.objections == ()

@@ -192,6 +192,16 @@ def test_the_price_of_a_bond_is_in_percent(view: View):
     assert [split.block.price.value, figures.funds[0].price.value] == [Decimal("0.985")] * 2
 
 
+def test_a_price_in_pence_is_not_taken_for_a_percentage(view: View):
+    """The amounts are a hundredth of quantity x price here, too, but no column speaks of a bond."""
+    head = [*HEAD, "約定代金", "手数料", "消費税", "受渡金額"]
+    row = [*COMMON, 125, "F1", 20_000, 25_000, 100, 10, 25_110]
+    [trade] = looked_at(view, INVESTOR, List("trades", saved.text(head, row)), {}).trades
+    [problem] = [one for cell in trade.lines[0].cells.values() for one in cell.problems]
+    assert (trade.is_wrong, problem.field) == (True, "約定代金")
+    assert "数量×単価が金額の100倍" in mistake(problem)
+
+
 @pytest.mark.parametrize("name", ["相手先", "相手", "取引先", "Counterparty", "Cpty", "証券会社名"])
 def test_a_trade_with_a_stranger_is_not_sent_to_the_only_partner(view: View, name: str):
     """Whatever the column with the other side is called."""

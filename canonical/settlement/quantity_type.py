@@ -1,0 +1,126 @@
+"""Decides whether an instruction's quantity is a number of units or a face amount, or that it is in doubt.
+
+The firm's own message and the custodian's list of securities decide. Accrued interest and the counterparty's
+message only raise a doubt.
+"""
+
+from collections.abc import Mapping
+from collections.abc import Set as AbstractSet
+from dataclasses import dataclass
+from decimal import Decimal
+from types import MappingProxyType
+from typing import Final
+
+from canonical.base import Term
+from canonical.settlement.instruction import QuantityType, SettlementInstruction
+
+FACE_PRICE_MAX: Final = Decimal(2)
+"""The highest price of one unit of face amount, 200 %, that is believed unless it was stated in percent."""
+
+
+class KindStatement(Term):
+    """What a message states about the kind of security."""
+
+    NONE = "none"
+    UNITS = "units"
+    FACE_AMOUNT = "face_amount"  # with a price for one unit of it
+    PERCENT_OF_FACE = "percent_of_face"
+    UNCLEAR = "unclear"  # such as a number of units at a price in percent
+
+
+class KindDoubt(Term):
+    """Why an instruction is held."""
+
+    UNSTATED = "unstated"  # there are signs of a bond, and neither message nor list tells the kind
+    CONFLICT = "conflict"  # message and list disagree
+    PRICE = "price"  # a face amount, at a price that looks like a percentage
+    OVERDUE = "overdue"  # it was held beyond its settlement date, and may have been settled by hand
+
+
+DOUBTS: Mapping[KindDoubt, tuple[tuple[str, str], tuple[str, str]]] = MappingProxyType(
+    {
+        KindDoubt.UNSTATED: (
+            (
+                "it may be a bond, and your message leaves open whether the quantity is a face amount",
+                "債券の可能性がありますが、数量が額面か口数かを貴社の電文から判断できません",
+            ),
+            (
+                "have your service provider list the security for the custodian, or correct your message",
+                "サービスプロバイダーに銘柄リストへの登録を依頼するか、電文を訂正してください",
+            ),
+        ),
+        KindDoubt.CONFLICT: (
+            (
+                "your message and the custodian's list of securities disagree: face amount or units",
+                "数量が額面か口数かについて、貴社の電文とカストディアンの銘柄リストが一致しません",
+            ),
+            (
+                "have your service provider correct the list, or correct your message",
+                "サービスプロバイダーに銘柄リストの訂正を依頼するか、電文を訂正してください",
+            ),
+        ),
+        KindDoubt.PRICE: (
+            (
+                "the quantity is a face amount, but the price was read per unit and would be over 200 %",
+                "数量は額面ですが、単価が1単位あたりとして読まれており、額面の200%を超えます",
+            ),
+            (
+                "correct the trade with the price in percent, or have the list of securities corrected",
+                "単価を%と明示して約定を訂正するか、銘柄リストが誤りなら訂正を依頼してください",
+            ),
+        ),
+        KindDoubt.OVERDUE: (
+            (
+                "the kind of security was in doubt until after the settlement date",
+                "受渡日を過ぎるまで、数量が額面か口数かを判断できませんでした",
+            ),
+            ("settle it by hand with your custodian", "カストディアンと直接処理してください"),
+        ),
+    }
+)
+"""The reason for each doubt and what the firm does, each in English and Japanese."""
+
+
+@dataclass(frozen=True, slots=True)
+class KindEvidence:
+    """What the messages of a trade state, for one of its sides.
+
+    own: the firm's latest statement. percent_price: the highest price that it stated in percent, per unit.
+    other_says_face: whether the counterparty's message names a face amount, as far as this node knows.
+    """
+
+    own: KindStatement = KindStatement.NONE
+    percent_price: Decimal = Decimal(0)
+    other_says_face: bool = False
+
+
+_STATED: Final = {
+    KindStatement.UNITS: QuantityType.UNITS,
+    KindStatement.FACE_AMOUNT: QuantityType.FACE_AMOUNT,
+    KindStatement.PERCENT_OF_FACE: QuantityType.FACE_AMOUNT,
+}
+_CORRECTION_MAX: Final = 10  # times the stated price: more than a price is corrected by, and less than 100
+
+
+def decide_quantity_type(
+    instruction: SettlementInstruction, evidence: KindEvidence, listed: AbstractSet[QuantityType]
+) -> QuantityType | KindDoubt:
+    """Return the type of an instruction's quantity, or why it is held. listed: what the lists say."""
+    stated = _STATED.get(evidence.own)
+    known = {*listed, *([stated] if stated is not None else [])}
+    if len(known) > 1:
+        return KindDoubt.CONFLICT
+    if QuantityType.FACE_AMOUNT in known:
+        limit = max(FACE_PRICE_MAX, evidence.percent_price * _CORRECTION_MAX)
+        return KindDoubt.PRICE if _unit_price(instruction) > limit else QuantityType.FACE_AMOUNT
+    if listed:
+        return QuantityType.UNITS
+    is_unclear = stated is None and (instruction.has_interest or evidence.own is KindStatement.UNCLEAR)
+    return KindDoubt.UNSTATED if is_unclear or evidence.other_says_face else QuantityType.UNITS
+
+
+def _unit_price(instruction: SettlementInstruction) -> Decimal:
+    """Return the price, or for a fund with several prices what one unit comes to."""
+    if instruction.price is not None:
+        return instruction.price.value
+    return (instruction.gross or instruction.net).amount / instruction.quantity

@@ -1,0 +1,17 @@
+"""The mail and web addresses that settings may name."""
+
+from typing import Annotated
+
+from adapters.settings_text import like
+
+MailAddress = Annotated[
+    str,
+    like(r"[!-;=?A-~]{1,64}@[!-;=?A-~]{1,189}", "write an address alone, such as operations@sp1.example"),
+]
+WebAddress = Annotated[
+    str,
+    like(
+        r"https?://[^/?#@\s]+(/\S{0,2000})?",
+        "write a whole address without user and password, such as https://chat.example/hooks/operations",
+    ),
+]
