@@ -25,7 +25,7 @@ def self_checked(mapping: MappingFile | None, parts: Sequence[Decoded], said: Re
     problems = list[Problem]()
     if mapping is not None:
         problems += missing_price_type(mapping, parts, said.messages)
-        problems += _capitalised_minor_units(mapping, parts, said)
+        problems += _capitalised_minor_units(parts, said)
     if not problems:
         multipliers = stated_multipliers(mapping, parts[0]) if mapping is not None else {}
         found = list(dict.fromkeys(scale_problems(said.messages, multipliers)))
@@ -35,9 +35,9 @@ def self_checked(mapping: MappingFile | None, parts: Sequence[Decoded], said: Re
     )
 
 
-def _capitalised_minor_units(mapping: MappingFile, parts: Sequence[Decoded], said: Read) -> list[Problem]:
-    """Find codes such as GBp, which the reader of SWIFT MT capitalises like any other code."""
+def _capitalised_minor_units(parts: Sequence[Decoded], said: Read) -> list[Problem]:
+    """Find codes such as GBp, which a lenient format has capitalised like any other code."""
     currencies = (price.currency for price in prices_in(said.messages))
-    if mapping.format != "swift_mt" or QUOTED_IN_MINOR_UNITS.keys().isdisjoint(currencies):
+    if QUOTED_IN_MINOR_UNITS.keys().isdisjoint(currencies):
         return []
     return [with_minor_unit_advice(one) for part in parts for one in part.objections if minor_unit_in(one)]

@@ -156,7 +156,7 @@ def test_what_fix_states_about_the_kind(fields: str, kind: str):
     ("is_face", "is_percent", "kind"),
     [(False, False, "units"), (True, True, "percent_of_face"), (False, True, "unclear")],
 )
-def test_what_mt_and_iso_state_about_the_kind(is_face: bool, is_percent: bool, kind: str):
+def test_what_mt_and_iso_state_about_the_kind(*, is_face: bool, is_percent: bool, kind: str):
     mt, iso = confirmation("C1", "F1").decode(), text_of()
     if is_face:
         mt, iso = mt.replace("//UNIT/", "//FAMT/"), iso.replace("Unit>", "FaceAmt>")

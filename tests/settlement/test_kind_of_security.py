@@ -15,11 +15,11 @@ from test_instructing import status
 from test_self_check import read
 
 from adapters.formats.canonical_json.format import CANONICAL
-from node.setup.settings import ClientSettings
 from canonical.identifiers import Instrument
 from node.clients.staff import written
 from node.register.ledger_time import machine_clock
 from node.setup.security_list import SecurityList
+from node.setup.settings import ClientSettings
 
 QUANTITY_AND_PRICE = r"(?:36B::SETT|90[AB]::DEAL)//(\S+)"
 AS_BOND = ["PRCT/98,5", "FAMT/1000000,"]
