@@ -8,9 +8,10 @@ import re
 import unicodedata
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from decimal import Decimal, InvalidOperation
+from decimal import Decimal
 from typing import Final
 
+from adapters.control_totals import parse_summand
 from adapters.formats.delimited.cells import said_in
 from adapters.formats.delimited.columns import FileHeader
 from adapters.formats.delimited.layout import DelimitedLayout
@@ -318,10 +319,7 @@ def _numbers(row: DelimitedRow) -> dict[int, Decimal] | None:
 
 
 def _number(cell: str) -> Decimal | None:
-    try:
-        return Decimal(plain_number(said_in(cell), "JPY"))
-    except InvalidOperation:
-        return None
+    return parse_summand(plain_number(said_in(cell), "JPY"))
 
 
 def _lost(row: DelimitedRow, counted: int, count: int) -> Problem:

@@ -104,7 +104,7 @@ class _Lines:
         decoder, rest = codecs.getincrementaldecoder(self._encoding)("replace"), ""
         while piece := self._read():
             lines = list(lines_in(rest + decoder.decode(piece)))
-            rest = lines.pop() if len(lines[-1]) <= self._bytes_max else ""
+            rest = lines.pop() if lines and len(lines[-1]) <= self._bytes_max else ""
             yield from ((line, len(line.encode(self._encoding, "surrogatepass"))) for line in lines)
         for line in lines_in(rest + decoder.decode(b"", final=True)):
             yield line, len(line.encode(self._encoding, "surrogatepass"))

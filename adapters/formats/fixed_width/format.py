@@ -14,9 +14,10 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from decimal import Decimal, InvalidOperation
+from decimal import Decimal
 from typing import Final
 
+from adapters.control_totals import parse_summand
 from adapters.format import Decoded, Fields
 from adapters.formats.fixed_width.ebcdic import decoded, encoded
 from adapters.formats.fixed_width.layout import LINE, ROWS, FieldOfRecord, FixedWidthLayout, Record, Role
@@ -376,11 +377,6 @@ def _part(messages: Sequence[Decoded], role: str) -> Fields:
 
 def total_of(values: Iterable[object]) -> str:
     """The sum of numbers; what is none has been told, and counts as nothing."""
-    total = Decimal(0)
-    for value in values:
-        try:
-            total += Decimal(str(value) or "0")
-        except InvalidOperation:
-            continue
+    total = sum((parse_summand(str(value)) or 0 for value in values), Decimal(0))
     text = f"{total:f}"
     return (text.rstrip("0").rstrip(".") if "." in text else text) or "0"

@@ -3,13 +3,13 @@
 import os
 from codecs import BOM_UTF8
 from collections.abc import Iterator
-from contextlib import suppress
-from decimal import Decimal, InvalidOperation
+from decimal import Decimal
 from functools import cached_property
 from typing import BinaryIO, Final
 
 from pydantic import BaseModel, Field, ValidationError
 
+from adapters.control_totals import parse_summand
 from adapters.format import Decoded, Fields
 from adapters.formats.fixed_width.format import (
     DOS_END_OF_FILE,
@@ -212,8 +212,7 @@ class _RecordSurvey:
             raise RecordsRefusedError(Rule.TOO_LARGE, text)
         for name, summed in self._summed_in.items():
             if role == summed:
-                with suppress(InvalidOperation):  # what is no number counts as nothing
-                    self.totals[name] += Decimal(str(fields[name]) or "0")
+                self.totals[name] += parse_summand(str(fields[name])) or 0  # read as a problem later
         if self._has_parents:
             if not self.counts["parent"]:
                 raise orphaned(number)

@@ -1,0 +1,36 @@
+"""Inputs that the fuzzers found, cut down to what mattered. Each gives messages or problems."""
+
+import io
+
+import pytest
+from mapping_scene import codec, sample
+
+from adapters.formats.delimited.format import Delimited
+from adapters.formats.delimited.layout import DelimitedLayout
+
+CSV = Delimited(DelimitedLayout(name="orders", columns=("ref", "fund", "quantity"), group_by=("ref",)))
+UNSUMMABLE = ["sNaN", "NaN", "Infinity", "1E+9999999", "1E-9999999"]
+
+
+@pytest.mark.parametrize("cell", UNSUMMABLE)
+@pytest.mark.parametrize("rows", ["A2,F2,{}\n,,300\n", "A2,F2,200\n,,{}\n"], ids=["summand", "sum"])
+def test_a_cell_that_cannot_be_added_up_fails_the_total(rows: str, cell: str):
+    raw = ("ref,fund,quantity\nA1,F1,100\n" + rows.format(cell)).encode()
+    assert [problem.line for message in CSV.decode(raw) for problem in message.problems] == [4]
+    assert not CSV.survey(io.BytesIO(raw)).sections
+
+
+@pytest.mark.parametrize("field", UNSUMMABLE)
+def test_a_fixed_width_field_that_cannot_be_added_up_fails_the_trailer(field: str):
+    name, raw = sample("fixed_width/allocations/two-funds")
+    net = raw.index(b"\nD") + 1 + 189  # the offset of "net" in the first detail record
+    raw = raw[:net] + field.rjust(13).encode() + raw[net + 13 :]
+    [message] = codec(name).decode(raw)
+    assert "the details give 28486300: none was used" in message.problems[0].text
+    assert not codec(name).survey(io.BytesIO(raw)).sections
+
+
+@pytest.mark.parametrize("raw", [b"\xff\xfe;", b"\xfe\xff\xd8\x00", b"\0"])
+def test_utf_16_that_ends_within_its_first_character(raw: bytes):
+    assert not CSV.survey(io.BytesIO(raw)).sections
+    assert CSV.decode(raw)[0].problems
