@@ -7,15 +7,20 @@
 
 Rules that the other file has no like of are added behind its own. A constant is alike where `at` and `where`
 are, a group where `at` and `to` are; what stands in a group is joined in the same way.
+
+A material field that `leaves_out` names is added to `ignores`: the client has decided not to have it read. It
+needs no rule in the other file, where earlier releases had one that rejected the field.
 """
 
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from adapters.mapping.field_classes import FieldClasses, field_classes
+
 Table = dict[str, Any]
 Likeness = Callable[[Table], object]
 
-LEAVES_OUT = "leaves_out"
+LEAVES_OUT, IGNORES = "leaves_out", "ignores"
 
 
 class ExtensionError(ValueError):
@@ -24,10 +29,36 @@ class ExtensionError(ValueError):
 
 def extended(base: Table, own: Table) -> Table:
     """`base` with all that `own` says otherwise or besides. Raises ExtensionError."""
+    classes = field_classes(str(base.get("format", "")))
+    joined = _extended(base, own, classes, "")
+    named = (base.get(IGNORES, []), own.get(IGNORES, []))
+    if not all(isinstance(each, str | list) for each in named):
+        return joined  # validation names the mistake
+    ignored = [*_several(named[0]), *_several(named[1]), *_left_unread(own, classes, "")]
+    return {**joined, IGNORES: ignored} if ignored else joined
+
+
+def _left_unread(own: Table, classes: FieldClasses, holder: str) -> Iterator[str]:
+    """Yield the material fields that `leaves_out` names and that get no new rule."""
+    replaced = {place for kind in _LIKENESS for rule in own.get(kind, ()) for place in _places(rule)}
+    for place in own.get(LEAVES_OUT, []):
+        if place not in replaced and classes.is_material(f"{holder}{place}"):
+            yield f"{holder}{place}"
+    for group in own.get("group", ()):
+        yield from _left_unread(group, classes, _inside(holder, group))
+
+
+def _inside(holder: str, group: Table) -> str:
+    at = group.get("at", "@")
+    return holder if at == "@" else f"{holder}{at}/"
+
+
+def _extended(base: Table, own: Table, classes: FieldClasses, holder: str) -> Table:
+    """Join two files, or two groups. holder: the native place of the group, "78/"."""
     left_out = own.get(LEAVES_OUT, [])
-    rules = {kind: _joined(base, own, kind, left_out) for kind in _LIKENESS}
+    rules = {kind: _joined(base, own, kind, classes, holder) for kind in _LIKENESS}
     known = {place for kind in _LIKENESS for rule in base.get(kind, ()) for place in _places(rule)}
-    if strangers := [place for place in left_out if place not in known]:
+    if strangers := [at for at in left_out if at not in known and not classes.is_material(f"{holder}{at}")]:
         raise ExtensionError(
             f"{LEAVES_OUT}: no rule there is for {', '.join(strangers)}: take it off the list"
         )
@@ -35,8 +66,8 @@ def extended(base: Table, own: Table) -> Table:
     return {**base, **settings, **rules}
 
 
-def _joined(base: Table, own: Table, kind: str, left_out: list[str]) -> list[Table]:
-    likeness = _LIKENESS[kind]
+def _joined(base: Table, own: Table, kind: str, classes: FieldClasses, holder: str) -> list[Table]:
+    likeness, left_out = _LIKENESS[kind], own.get(LEAVES_OUT, [])
     changes: dict[object, Table] = {}
     kept = [rule for rule in base.get(kind, ()) if _places(rule).isdisjoint(left_out)]
     there = {likeness(rule) for rule in kept}
@@ -50,14 +81,13 @@ def _joined(base: Table, own: Table, kind: str, left_out: list[str]) -> list[Tab
             raise ExtensionError(f"{rule['at']}: {text}")
         else:
             changes[like] = rule
-    change = extended if kind == "group" else _changed
+
+    def change(rule: Table, new: Table) -> Table:
+        return _extended(rule, new, classes, _inside(holder, rule)) if kind == "group" else {**rule, **new}
+
     return [
         change(rule, changes[like]) if (like := likeness(rule)) in changes else rule for rule in kept
     ] + added
-
-
-def _changed(rule: Table, own: Table) -> Table:
-    return {**rule, **own}
 
 
 def _places(rule: Table) -> set[str]:

@@ -43,6 +43,11 @@ _RULES = {
 # Rules about a part as a whole are told at the one field in it that is most likely wrong.
 _BLAMED = {Rule.DATE_ORDER: "settlement_date", Rule.UNSUPPORTED: "net"}
 
+_NEGATIVE_ACCRUED = (
+    "negative accrued interest, as of a bond traded ex coupon, is not handled: "
+    "confirm the trade outside of this network"
+)
+
 
 def faults_of(kind: Kind, document: Tree) -> Iterator[Fault]:
     """Everything in `document` that the layout of `kind` refuses."""
@@ -56,7 +61,8 @@ def faults_of(kind: Kind, document: Tree) -> Iterator[Fault]:
         for place, rule, text in found:
             # A list whose entries are all wrong is called too short as well.
             if not any(other.startswith(f"{place}/") for other, _, _ in found):
-                yield _odd_one(document, place) if rule is Rule.UNSUPPORTED else place, rule, text
+                is_mixed = rule is Rule.UNSUPPORTED and text != _NEGATIVE_ACCRUED
+                yield _odd_one(document, place) if is_mixed else place, rule, text
         yield from _between(kind, document)
 
 
@@ -78,6 +84,8 @@ def fault_of(fault: Any) -> Fault:
     """What pydantic found, as a fault."""
     rule = _rule(fault["type"])
     parts = [str(part) for part in fault["loc"]]
+    if parts[-2:] == ["accrued", "amount"] and fault["msg"] == "must not be negative":
+        return "/".join(parts), Rule.UNSUPPORTED, _NEGATIVE_ACCRUED
     return "/".join([*parts, *_within(rule, parts)]), rule, sentence_of(fault)
 
 

@@ -17,6 +17,7 @@ from pydantic import TypeAdapter, ValidationError
 from adapters.format import Decoded
 from adapters.mapping.free_text import readable
 from adapters.mapping.layout_faults import faults_of, problem_at
+from adapters.mapping.material_fields import unread_material_fields
 from adapters.mapping.objections import explained
 from adapters.mapping.parts import gather, is_head_of_several, matters, own_problems
 from adapters.mapping.paths import ABSENT, PRESENT, Tree, first, parse_path
@@ -125,10 +126,12 @@ def _read(
     reading = gather(mapping, parts, given, wanted)
     problems: tuple[Problem, ...] = ()
     messages: tuple[Message, ...] = ()
-    if not reading.problems and not _complete(mapping, reading.document, complete):
+    unread = unread_material_fields(mapping, kinds, parts, given)
+    if not unread and not reading.problems and not _complete(mapping, reading.document, complete):
         messages = _messages(says, reading.document)
     if not messages:
         reading = gather(mapping, parts, given, wanted, traced=True)
+        reading.problems[:0] = unread
         for found in _complete(mapping, reading.document, complete):
             problem = problem_at(mapping, reading, found.field, found.rule, found.text)
             reading.problems.append(problem.model_copy(update={"path": found.path}))

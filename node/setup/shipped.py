@@ -1,14 +1,5 @@
 """Folders that are shipped with the package."""
 
-import sysconfig
-from functools import cache
-from pathlib import Path
+from adapters.shipped import shared_folder
 
-_CHECKOUT = Path(__file__).resolve().parents[2]
-
-
-@cache
-def shared_folder(name: str) -> Path:
-    """The folder `name` ("mappings", "conf") as it is shipped: in the environment, or in a checkout."""
-    installed = Path(sysconfig.get_path("data")) / "share" / "yakujo" / name
-    return installed if installed.is_dir() else _CHECKOUT / name
+__all__ = ["shared_folder"]

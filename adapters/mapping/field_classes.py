@@ -1,0 +1,108 @@
+"""Loads the field classes of a standard format: `mappings/FORMAT.fields.toml`.
+
+Every field of every message that a node reads is in one of three classes:
+
+    read      the shipped mappings read it, and no money is misstated by a mapping that does not
+    harmless  ignoring it changes nothing about the trade
+    material  it changes quantity, money or the kind of transaction
+
+`material_fields` rejects messages by the third class. The first two lists record the decision for all other
+fields, so that a test can show that none was overlooked.
+"""
+
+import tomllib
+from functools import cache
+from typing import Annotated, Any, Literal
+
+from pydantic import BeforeValidator, Field
+
+from adapters.mapping.paths import parse_path
+from adapters.mapping.places import Rule
+from adapters.shipped import shared_folder
+
+
+def _split(value: Any) -> Any:
+    return value.split() if isinstance(value, str) else value
+
+
+Words = Annotated[tuple[str, ...], BeforeValidator(_split)]
+"""A list written as one text, separated by white space."""
+
+
+class MaterialFields(Rule):
+    """Fields that change quantity, money or the kind of transaction for the same reason.
+
+    at: their places; "19?" is any qualifier of an MT field that has no class of its own.
+    within: the groups or sequences that `at` and all other places count from; "." is the message itself, and
+    a place that starts with "/" counts from there. The default is that of the file.
+    cause: the text of the rejection, with the remedy. topic: of entries with the same topic, only the first
+    that applies is reported.
+    scope: "trade" applies to every message that describes a trade, "amounts" only to those that state what a
+    fund pays or receives.
+    values, pattern: only these values are material. neutral: all but these are; numbers count by value.
+    equals: places where the same figure, or its parts, make the field a mere repetition; "@currency" is the
+    currency of the message.
+    when: the fields are material only if all these conditions hold. unless: only if none of these holds.
+    even_if_read: the layout cannot hold what the field means, so a rule that reads it does not help.
+    """
+
+    at: Words
+    within: Words = ()
+    cause: str
+    topic: str = ""
+    scope: Literal["trade", "amounts"] = "trade"
+    values: Words = ()
+    pattern: str = ""
+    neutral: Words = ()
+    equals: Words = ()
+    when: dict[str, tuple[str, ...]] = Field(default={})
+    unless: dict[str, tuple[str, ...]] = Field(default={})
+    even_if_read: bool = False
+
+
+class CustodianFields(Rule):
+    """The classes of the fields in custodians' answers. No answer is rejected for a material field."""
+
+    read: Words = ()
+    harmless: Words = ()
+    material: Words = ()
+
+
+class FieldClasses(Rule):
+    """The classes of all fields of one format. A group, sequence or component stands for all it contains."""
+
+    within: Words = (".",)
+    read: Words = ()
+    harmless: Words = ()
+    material: tuple[MaterialFields, ...] = ()
+    custodian: CustodianFields = CustodianFields()
+
+    def places(self, fields: MaterialFields) -> list[tuple[str, str]]:
+        """List each place of `fields` with each holder that it may stand in; "" is the message itself."""
+        return [(holder.strip("."), at) for holder in fields.within or self.within for at in fields.at]
+
+    def is_material(self, place: str) -> bool:
+        """Return whether `place` is a material field, or the element or MT field that holds its value."""
+        material = (f"{holder}/{at}".lstrip("/") for each in self.material for holder, at in self.places(each))
+        try:
+            depth = len(parse_path(place))
+        except ValueError:
+            return False
+        return any(overlaps(place, other) and other.count("/") <= depth for other in material)
+
+
+@cache
+def field_classes(format_name: str) -> FieldClasses:
+    """Load the classes of a format. They are empty where the client defines the fields, as in CSV."""
+    path = shared_folder("mappings") / f"{format_name}.fields.toml"
+    if not format_name.isidentifier() or not path.is_file():
+        return FieldClasses()
+    return FieldClasses.model_validate(tomllib.loads(path.read_text(encoding="utf-8")))
+
+
+def overlaps(one: str, other: str) -> bool:
+    """Return whether two places are the same or one contains the other, whichever entries they choose."""
+    return all(
+        a.name == b.name or (b.name.endswith("?") and a.name.startswith(b.name[:-1]))
+        for a, b in zip(parse_path(one), parse_path(other), strict=False)
+    )

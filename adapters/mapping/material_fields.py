@@ -1,0 +1,238 @@
+"""Rejects a message for a material field that its mapping does not read, unless the value is neutral.
+
+Which fields are material is data: see `field_classes`. The checks are prepared once for each mapping, without
+the fields that it always reads or ignores. An ordinary message then costs a few set operations.
+"""
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from decimal import Decimal
+from typing import Any, Final
+
+from adapters.format import Decoded
+from adapters.mapping.converters import texts_in
+from adapters.mapping.field_classes import FieldClasses, MaterialFields, field_classes, overlaps
+from adapters.mapping.field_readers import FieldReader, field_readers
+from adapters.mapping.paths import PlaceCondition, Tree, all_getter, conditions_of, find, parse_path
+from adapters.mapping.read import FIELD_CHARACTERS_MAX, Given
+from adapters.mapping.rules import MappingFile
+from adapters.mapping.steps import currency_code
+from canonical.amounts import total
+from canonical.currencies import MINOR_UNITS
+from canonical.message import Kind
+from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
+
+# Cancellations, affirmations and responses refer to a trade by its reference, and change none of its figures.
+_WITH_AMOUNTS: Final = frozenset((Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION))
+_WITH_TRADE: Final = _WITH_AMOUNTS | {Kind.EXECUTION_NOTICE, Kind.ALLOCATION_INSTRUCTION}
+_CURRENCY: Final = "@currency"
+_ANY: Final = "?"
+_NUMBER: Final = re.compile(r"[+-]?(?:[0-9]{1,20}\.?[0-9]{0,20}|\.[0-9]{1,20})")
+
+Values = Callable[[Tree], list[Any]]
+
+
+def unread_material_fields(
+    mapping: MappingFile, kinds: Sequence[Kind], parts: Sequence[Decoded], given: Given
+) -> list[Problem]:
+    """List the problems with material fields in native messages that together say `kinds`."""
+    if _WITH_TRADE.isdisjoint(kinds):
+        return []
+    scope = "trade" if _WITH_AMOUNTS.isdisjoint(kinds) else "amounts"
+    holders: list[_Holder] | None = mapping.material_checks.get(scope)
+    if holders is None:
+        holders = mapping.material_checks[scope] = _prepare(mapping, scope)
+    problems: list[Problem] = []
+    for number, part in enumerate(parts, start=1):
+        suspects = [check for holder in holders for check in holder.suspects(mapping, part.fields)]
+        if suspects:
+            problems += _report(mapping, suspects, part, given, f"part {number}: " if number > 1 else "")
+    return problems[:PROBLEMS_PER_MESSAGE_MAX]
+
+
+@dataclass(frozen=True, slots=True)
+class _Check:
+    """The check of one material place. order: its position in the file of classes.
+
+    others: where the same figure may stand. These and the conditions each come with whether they count from
+    the message and not from the holder.
+    readers: the rules that read the place in some messages.
+    """
+
+    order: int
+    fields: MaterialFields
+    holder: str
+    at: str
+    get: Values = field(compare=False)
+    neutral: frozenset[str | Decimal]
+    others: tuple[tuple[bool, Values], ...]
+    when: tuple[tuple[bool, PlaceCondition], ...]
+    unless: tuple[tuple[bool, PlaceCondition], ...]
+    readers: tuple[FieldReader, ...]
+
+    def offends(self, mapping: MappingFile, message: Tree, level: Tree) -> bool:
+        """Return whether the field is material in one entry of its holder, whether it is read or not."""
+        values = self.get(level)
+        return (
+            any(self.is_material(mapping, message, value) for value in values)
+            and all(condition.holds(message if top else level) for top, condition in self.when)
+            and not any(condition.holds(message if top else level) for top, condition in self.unless)
+            and not any(_repeats(values, get(message if top else level)) for top, get in self.others)
+        )
+
+    def is_material(self, mapping: MappingFile, message: Tree, value: Any) -> bool:
+        """Return whether a value is other than neutral. A group or sequence is material by its presence."""
+        if not value or not isinstance(value, str):
+            return bool(value)
+        fields, text = self.fields, value.strip().upper()
+        if fields.values:
+            return text in fields.values or (text.isdecimal() and text.lstrip("0") in fields.values)
+        if fields.pattern:
+            return re.fullmatch(fields.pattern, text) is not None
+        if _CURRENCY in fields.equals:
+            own = mapping.currency.get(message) or mapping.currency.default
+            own = currency_code(own) if isinstance(own, str) else ""
+            return own in MINOR_UNITS and currency_code(value) != own  # a wrong one is reported elsewhere
+        return not self.neutral or _comparable(text) not in self.neutral
+
+
+@dataclass(slots=True)
+class _Holder:
+    """The checks in one group or sequence, by the first name of their places.
+
+    classified: the names that have a class of their own, so that "19?" does not mean them.
+    """
+
+    entries: Values | None
+    checks: dict[str, list[_Check]] = field(default_factory=dict)
+    wildcards: list[_Check] = field(default_factory=list)
+    classified: set[str] = field(default_factory=set)
+
+    def suspects(self, mapping: MappingFile, message: Tree) -> Iterator[_Check]:
+        """Yield the checks whose field has a material value in the message."""
+        for level in self.entries(message) if self.entries else (message,):
+            if not isinstance(level, dict):
+                continue
+            checks = [check for name in level if name in self.checks for check in self.checks[name]]
+            for check in self.wildcards:
+                names = (name for name in level if name[:2] == check.at[:2] and name not in self.classified)
+                checks += [_for_name(check, name) for name in names if name.isalnum()]
+            yield from (check for check in checks if check.offends(mapping, message, level))
+
+
+def _for_name(check: _Check, name: str) -> _Check:
+    """Turn the check of "19?/amount" into that of one qualifier."""
+    at = name + check.at.partition(_ANY)[2]
+    return replace(check, at=at, get=all_getter(parse_path(at)))
+
+
+def _report(
+    mapping: MappingFile, suspects: Sequence[_Check], part: Decoded, given: Given, prefix: str
+) -> Iterator[Problem]:
+    """Yield a problem for each occurrence that no rule reads; for each topic, those of its first field."""
+    message, reported = {**part.fields, **given}, set[str]()
+    distinct = {(check.order, check.at): check for check in suspects}
+    for _, check in sorted(distinct.items()):
+        if check.fields.topic in reported:
+            continue
+        read = {place for reader in check.readers for place in reader.places(message)}
+        for place, value in _occurrences(mapping, check, message):
+            if not _is_read(place, read):
+                reported.update(filter(None, (check.fields.topic,)))
+                yield Problem(
+                    field=(prefix + place.removesuffix("/#"))[:FIELD_CHARACTERS_MAX],
+                    value=shortened(texts_in(value)),
+                    rule=Rule.UNSUPPORTED,
+                    text=check.fields.cause,
+                    line=part.line,
+                )
+
+
+def _occurrences(mapping: MappingFile, check: _Check, message: Tree) -> Iterator[tuple[str, Any]]:
+    """Yield the place and value of each material occurrence of a field: "78[2]/172"."""
+    for outer, level in find(message, parse_path(check.holder)) if check.holder else (("", message),):
+        if isinstance(level, dict) and check.offends(mapping, message, level):
+            for place, value in find(level, parse_path(check.at)):
+                if check.is_material(mapping, message, value):
+                    yield f"{outer}/{place}".lstrip("/"), value
+
+
+def _is_read(place: str, read: set[str]) -> bool:
+    """Return whether a place is among those read, or lies in a part that is read whole."""
+    while place and place not in read:
+        place = place.rpartition("/")[0]
+    return bool(place)
+
+
+def _repeats(values: Sequence[Any], others: Sequence[Any]) -> bool:
+    """Return whether two lists say the same: one value throughout, or numbers with the same total."""
+    if not others:
+        return False
+    own, other = ([_comparable(texts_in(each)) for each in side] for side in (values, others))
+    numbers = [[each for each in side if isinstance(each, Decimal)] for side in (own, other)]
+    if numbers == [own, other] and total(numbers[0]) == total(numbers[1]):
+        return True
+    return len({*own, *other}) == 1
+
+
+def _comparable(text: str) -> str | Decimal:
+    return Decimal(text) if _NUMBER.fullmatch(text) else text
+
+
+def _prepare(mapping: MappingFile, scope: str) -> list[_Holder]:
+    """Prepare the checks of the fields that the mapping does not always read or ignore."""
+    classes, all_readers = field_classes(mapping.format), list(field_readers(mapping))
+    holders: dict[str, _Holder] = {}
+    places = [(fields, *place) for fields in classes.material for place in classes.places(fields)]
+    for order, (fields, holder, at) in enumerate(places):
+        whole, name = f"{holder}/{at}".lstrip("/"), at.partition("/")[0]
+        is_wildcard = name.endswith(_ANY)
+        readers = [each for each in all_readers if overlaps(each.place, whole) and not fields.even_if_read]
+        assumed = [condition for top, condition in _conditions(fields.when) if top]
+        is_settled = any(each.always_reads(whole, assumed) for each in readers) or any(
+            overlaps(whole, ignored) or overlaps(at, ignored) for ignored in mapping.ignores
+        )
+        if is_settled or fields.scope not in ("trade", scope):
+            continue
+        entries = all_getter(parse_path(holder)) if holder else None
+        own = holders.setdefault(holder, _Holder(entries))
+        check = _check(order, fields, holder, at, readers)
+        if is_wildcard:
+            own.wildcards.append(check)
+            own.classified |= _classified(mapping, classes, holder, readers)
+        else:
+            own.checks.setdefault(name, []).append(check)
+    return list(holders.values())
+
+
+def _check(order: int, fields: MaterialFields, holder: str, at: str, readers: Sequence[FieldReader]) -> _Check:
+    others = [place for place in fields.equals if place != _CURRENCY]
+    return _Check(
+        order,
+        fields,
+        holder,
+        at,
+        all_getter(parse_path(at)),
+        frozenset(map(_comparable, fields.neutral)),
+        tuple((place.startswith("/"), all_getter(parse_path(place.lstrip("/")))) for place in others),
+        _conditions(fields.when),
+        _conditions(fields.unless),
+        tuple(readers),
+    )
+
+
+def _conditions(table: dict[str, tuple[str, ...]]) -> tuple[tuple[bool, PlaceCondition], ...]:
+    parsed = conditions_of({place.lstrip("/"): values for place, values in table.items()})
+    return tuple(zip((place.startswith("/") for place in table), parsed, strict=True))
+
+
+def _classified(
+    mapping: MappingFile, classes: FieldClasses, holder: str, readers: Sequence[FieldReader]
+) -> set[str]:
+    """Collect the names in a holder that have a class of their own, or are always read or ignored."""
+    material = [f"{outer}/{at}" for fields in classes.material for outer, at in classes.places(fields)]
+    always = [reader.place for reader in readers if reader.always_reads(reader.place, ())]
+    places = (*classes.read, *classes.harmless, *material, *always, *mapping.ignores)
+    inside = (place for place in places if place.startswith(f"{holder}/") or "/" not in place)
+    return {place.removeprefix(f"{holder}/").partition("/")[0] for place in inside}

@@ -1,0 +1,14 @@
+"""Folders that are shipped with the package."""
+
+import sysconfig
+from functools import cache
+from pathlib import Path
+
+_CHECKOUT = Path(__file__).resolve().parents[1]
+
+
+@cache
+def shared_folder(name: str) -> Path:
+    """The folder `name` ("mappings", "conf") as it is shipped: in the environment, or in a checkout."""
+    installed = Path(sysconfig.get_path("data")) / "share" / "yakujo" / name
+    return installed if installed.is_dir() else _CHECKOUT / name
