@@ -83,7 +83,9 @@ class FieldClasses(Rule):
 
     def is_material(self, place: str) -> bool:
         """Return whether `place` is a material field, or the element or MT field that holds its value."""
-        material = (f"{holder}/{at}".lstrip("/") for each in self.material for holder, at in self.places(each))
+        material = (
+            f"{holder}/{at}".lstrip("/") for each in self.material for holder, at in self.places(each)
+        )
         try:
             depth = len(parse_path(place))
         except ValueError:
@@ -101,7 +103,10 @@ def field_classes(format_name: str) -> FieldClasses:
 
 
 def overlaps(one: str, other: str) -> bool:
-    """Return whether two places are the same or one contains the other, whichever entries they choose."""
+    """Return whether two places are the same or one contains the other, whichever entries they choose.
+
+    "19?" in `other` matches any qualifier in `one`.
+    """
     return all(
         a.name == b.name or (b.name.endswith("?") and a.name.startswith(b.name[:-1]))
         for a, b in zip(parse_path(one), parse_path(other), strict=False)

@@ -190,9 +190,7 @@ def _prepare(mapping: MappingFile, scope: str) -> list[_Holder]:
         is_wildcard = name.endswith(_ANY)
         readers = [each for each in all_readers if overlaps(each.place, whole) and not fields.even_if_read]
         assumed = [condition for top, condition in _conditions(fields.when) if top]
-        is_settled = any(each.always_reads(whole, assumed) for each in readers) or any(
-            overlaps(whole, ignored) or overlaps(at, ignored) for ignored in mapping.ignores
-        )
+        is_settled = _is_ignored(mapping, whole, at) or any(r.always_reads(whole, assumed) for r in readers)
         if is_settled or fields.scope not in ("trade", scope):
             continue
         entries = all_getter(parse_path(holder)) if holder else None
@@ -206,7 +204,14 @@ def _prepare(mapping: MappingFile, scope: str) -> list[_Holder]:
     return list(holders.values())
 
 
-def _check(order: int, fields: MaterialFields, holder: str, at: str, readers: Sequence[FieldReader]) -> _Check:
+def _is_ignored(mapping: MappingFile, *places: str) -> bool:
+    """Return whether the mapping ignores a field: by its whole place, or wherever it stands by its name."""
+    return any(overlaps(place, ignored) for place in places for ignored in mapping.ignores)
+
+
+def _check(
+    order: int, fields: MaterialFields, holder: str, at: str, readers: Sequence[FieldReader]
+) -> _Check:
     others = [place for place in fields.equals if place != _CURRENCY]
     return _Check(
         order,

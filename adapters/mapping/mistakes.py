@@ -12,8 +12,8 @@ from typing import Any
 
 from pydantic import BaseModel, ValidationError
 
-from adapters.mapping.currency import CurrencyRule
 from adapters.mapping.converters import CONVERTERS
+from adapters.mapping.currency import CurrencyRule
 from adapters.mapping.places import Rule
 from adapters.mapping.rules import (
     ConstantRule,

@@ -1,0 +1,285 @@
+"""A field that changes quantity, money or the kind of trade is read, neutral, or rejects the message."""
+
+import tarfile
+from decimal import Decimal
+
+import pytest
+from iso_trade import COMMISSION, PLAIN, TAX, trade
+from mapping_scene import FIX_VERSIONS, MAPPINGS, TESTS, codec, fix_bytes, given_for, mapping, sample
+
+from adapters.mapping.file import MappingError, load_mapping
+from adapters.mapping.mapping import read
+from canonical.problems import Rule
+
+TERMS = "54=1|48=JP3633400001|22=4|15=USD|75=20261120|64=20261125|6=50|"
+BROKER, INVESTOR = "453=1|448=BRKAJPJT|447=B|452=1|", "453=1|448=ASMGJPJT|447=B|452=9|"
+ONE, TWO = "78=1|79=F1|80=500|154=25000|", "78=2|79=F1|80=200|154=10000|{}79=F2|80=300|154=15000|{}"
+HEADS = {
+    "J": f"35=J|70=J1|71=0|626=1|{BROKER}{TERMS}53=500|",
+    "AS": f"35=AS|755=A1|71=0|794=3|{INVESTOR}{TERMS}53=500|",
+    "AK": f"35=AK|664=K1|666=0|773=2|665=4|{INVESTOR}{TERMS}79=F1|80=500|118=25000|",
+    "8": f"35=8|17=E1|37=O1|150=F|39=2|151=0|14=500|{INVESTOR}{TERMS}",
+}
+
+
+def fix(message, block="", accounts=ONE, *, dialect="fix44", rules=None):
+    """What a FIX message says. block: further fields in front of the accounts."""
+    name, text = f"{dialect}/{message}", HEADS[message] + block + (accounts if message in ("J", "AS") else "")
+    decoded = codec(name).decode(fix_bytes(text, FIX_VERSIONS[dialect]))
+    return read(rules or mapping(name), decoded, given_for(name))
+
+
+def mt515(*changes, rules=None):
+    """What the sample of an MT515 says. changes: a line of it, and the lines that take its place."""
+    name, raw = sample("mt/MT515/confirmation")
+    text = raw.decode()
+    for old, new in changes:
+        assert old in text
+        text = text.replace(old, new.replace("{}", old), 1)
+    return read(rules or mapping(name), codec(name).decode(text.encode()), given_for(name))
+
+
+def amounts(*lines):
+    return ":16S:SETDET", "\n".join((":16R:AMT", *lines, ":16S:AMT", "{}"))
+
+
+def attributes(*lines):
+    return ":16S:CONFDET", "\n".join((":16R:FIA", *lines, ":16S:FIA", "{}"))
+
+
+def assert_rejected(said, field, cause):
+    assert said.messages == ()
+    assert [(problem.field, problem.rule) for problem in said.problems] == [(field, Rule.UNSUPPORTED)]
+    assert cause in said.problems[0].text
+
+
+def assert_taken(said):
+    assert said.problems == ()
+    assert said.messages
+
+
+def own_mapping(tmp_path, text):
+    path = tmp_path / "own.toml"
+    path.write_text(text)
+    return load_mapping(path, MAPPINGS)
+
+
+@pytest.mark.parametrize("dialect", ["fix44", "fix50sp2"])
+@pytest.mark.parametrize("message", HEADS)
+@pytest.mark.parametrize(
+    ("fields", "field", "cause"),
+    [
+        ("167=MBS|228=0.5|", "228", "factor"),
+        ("231=25|", "231", "multiplier"),
+        ("167=REPO|916=20261125|917=20261201|", "167", "repos"),
+        ("916=20261125|917=20261201|", "916", "second leg"),
+        ("167=FUT|200=202612|", "167", "futures"),
+        ("200=202612|", "200", "future or option"),
+        ("201=0|202=55|", "202", "future or option"),
+        ("461=OCASPS|", "461", "derivative"),
+        ("167=FOR|", "167", "foreign exchange"),
+        ("460=13|", "460", "financing"),
+        ("854=1|", "854", "contracts"),
+        ("423=9|", "423", "yield"),
+        ("555=1|600=X|", "555[1]", "legs"),
+        ("711=1|311=X|", "711[1]", "underlying"),
+        ("232=1|233=HAIRCUT|234=2|", "232[1]/233", "stipulation"),
+        ("120=JPY|155=150|119=3750000|", "120", "second currency"),
+        ("172=1|", "172", "free of payment"),
+    ],
+)
+def test_fix_message_is_rejected_with_the_cause(dialect, message, fields, field, cause):
+    assert_rejected(fix(message, fields, dialect=dialect), field, cause)
+
+
+@pytest.mark.parametrize("message", HEADS)
+@pytest.mark.parametrize(
+    "fields",
+    [
+        "167=CS|460=5|461=ESVUFR|228=1.0|231=1|854=0|423=2|775=0|544=1|172=0|81=0|106=Toyota|107=TOYOTA|",
+        "120=USD|155=1.00|156=M|119=25000.00|238=0|237=0.0|159=0|555=0|711=0|",
+        "167=CORP|541=20300101|200=203001|223=0.05|235=MATURITY|236=0.04|157=0|232=1|233=MINDNOM|234=1000|",
+        "167=WAR|201=1|202=55|711=1|311=7203|",
+    ],
+)
+def test_neutral_and_descriptive_fix_fields_pass(message, fields):
+    assert_taken(fix(message, fields))
+
+
+@pytest.mark.parametrize(
+    ("fields", "field", "cause"),
+    [
+        ("172=1|", "78[2]/172", "free of payment"),
+        ("172=2|", "78[2]/172", "tri-party"),
+        ("81=3|", "78[2]/81", "step-out"),
+        ("736=JPY|737=2250000|", "78[2]/736", "second currency"),
+        ("737=15001|", "78[2]/737", "other than the net amount"),
+        ("136=1|137=0.1|139=9|891=2|", "78[2]/136[1]/891", "in percent"),
+    ],
+)
+def test_a_field_of_one_account_is_named_by_its_place(fields, field, cause):
+    assert_rejected(fix("J", accounts=TWO.format("", fields)), field, cause)
+
+
+def test_amounts_matter_only_where_the_message_states_what_a_fund_pays():
+    assert_rejected(fix("AK", "238=125|"), "238", "concession")
+    assert_taken(fix("8", "238=125|12=30|13=3|159=7|"))
+
+
+def test_a_cancellation_is_taken_whatever_it_repeats():
+    raw = fix_bytes(f"35=J|70=J2|71=2|72=J1|{BROKER}{TERMS}53=500|167=FUT|231=25|")
+    assert_taken(read(mapping("fix44/J"), codec("fix44/J").decode(raw), given_for("fix44/J")))
+
+
+@pytest.mark.parametrize("message", ["J", "AS"])
+@pytest.mark.parametrize("tag", ["159", "540"])
+def test_accrued_interest_of_a_block_belongs_to_its_only_account(message, tag):
+    said = fix(message, f"{tag}=20|", "78=1|79=F1|80=500|154=25020|")
+    assert said.messages[-1].funds[0].accrued.amount == Decimal(20)
+
+
+def test_accrued_interest_of_a_block_must_be_that_of_its_accounts():
+    assert_taken(fix("J", "159=20|", TWO.format("742=8|", "742=12|")))
+    assert_rejected(fix("J", "159=20|", TWO.format("742=8|", "742=13|")), "159", "accrued interest")
+    assert_rejected(fix("J", "159=20|", TWO.format("", "")), "159", "accrued interest")
+    assert_rejected(fix("J", "159=20|", ONE + "742=21|"), "159", "accrued interest")
+
+
+def test_fees_in_front_of_the_accounts_are_not_dropped():
+    assert_rejected(fix("J", "136=1|137=5|139=4|"), "136[1]/137", "fee or tax")
+
+
+def test_a_later_fragment_is_checked_too():
+    head = HEADS["J"] + "892=2|893={}|78=1|"
+    texts = (head.format("N") + "79=F1|80=200|154=10000|", head.format("Y") + "79=F2|80=300|154=15000|172=1|")
+    parts = [codec("fix44/J").decode(fix_bytes(text))[0] for text in texts]
+    said = read(mapping("fix44/J"), parts, given_for("fix44/J"))
+    assert_rejected(said, "part 2: 78[1]/172", "free of payment")
+
+
+def test_negative_accrued_interest_is_rejected_as_not_handled():
+    cause = "negative accrued interest"
+    assert_rejected(fix("AK", "159=-3|"), "159", cause)
+    assert_rejected(fix("J", "159=-3|"), "159", cause)
+    assert_rejected(fix("J", accounts=ONE + "742=-3|"), "78[1]/742", cause)
+    assert_rejected(mt515(amounts(":19A::ACRU//NJPY300,")), "SETDET/AMT[5]/19ACRU/amount", cause)
+    ex_coupon = "<IntrstTp>XINT</IntrstTp><AcrdIntrstAmt><Amt Ccy='JPY'>5</Amt></AcrdIntrstAmt>"
+    assert_rejected(trade(details=ex_coupon, net="<Amt Ccy='JPY'>300335</Amt>"), "TradDtls/IntrstTp", cause)
+
+
+@pytest.mark.parametrize(
+    ("change", "field", "cause"),
+    [
+        (amounts(":19A::RESU//USD379817,", ":92B::EXCH//USD/JPY/150,"), "SETDET/AMT[5]/19RESU/currency", "second currency"),
+        (amounts(":19A::OCMT//USD379817,"), "SETDET/AMT[5]/19OCMT/currency", "second currency"),
+        (amounts(":19A::OCMT//JPY5,"), "SETDET/AMT[5]/19OCMT/amount", "other than the net amount"),
+        (amounts(":19A::WITH//JPY5,"), "SETDET/AMT[5]/19WITH/amount", "fee or tax"),
+        (amounts(":19A::SHIP//JPY5,"), "SETDET/AMT[5]/19SHIP/amount", "fee or tax"),
+        (attributes(":92A::CUFC//0,5"), "CONFDET/FIA/92CUFC/rate", "factor"),
+        (attributes(":36B::SIZE//UNIT/100,"), "CONFDET/FIA/36SIZE/quantity", "contract size"),
+        (attributes(":12C::CLAS//FFICSX"), "CONFDET/FIA/12CLAS/code", "derivatives"),
+        (("UNIT", "AMOR"), "CONFDET/36CONF/type", "factor"),
+        (("APMT", "FREE"), "CONFDET/22PAYM/code", "free of payment"),
+        (("SETR//TRAD", "SETR//PORT"), "SETDET/22SETR/code", "purchases and sales"),
+    ],
+)
+def test_mt515_is_rejected_with_the_cause(change, field, cause):
+    assert_rejected(mt515(change), field, cause)
+
+
+def test_neutral_mt_fields_pass():
+    neutral = (
+        amounts(":19A::OCMT//JPY56972601,"),
+        amounts(":19A::WITH//JPY0,"),
+        amounts(":19A::BOOK//JPY7,"),
+    )
+    assert_taken(mt515(*neutral, attributes(":12C::CLAS//ESVUFR", ":92A::CUFC//1,", ":92A::PRFC//0,9")))
+
+
+def test_a_second_amount_with_the_same_qualifier_is_not_dropped():
+    assert [problem.field for problem in mt515(amounts(":19A::EXEC//JPY5,")).problems] == [
+        "SETDET/AMT/19EXEC/amount"
+    ]
+
+
+@pytest.mark.parametrize(
+    ("parts", "field", "cause"),
+    [
+        ({"rest": "<FinInstrmAttrbts><CurFctr>0.5</CurFctr></FinInstrmAttrbts>"}, "FinInstrmAttrbts/CurFctr", "factor"),
+        ({"after_side": "<TradTxTp><Cd>FUTR</Cd></TradTxTp>"}, "TradDtls/TradTxTp/Cd", "futures"),
+        (
+            {"amounts": f"{COMMISSION}{TAX}<ConvtdAmt><Amt Ccy='USD'>2002.2</Amt></ConvtdAmt>"},
+            "OthrAmts[1]/ConvtdAmt/Amt/@Ccy",
+            "second currency",
+        ),
+        (
+            {
+                "quantity": "<OrgnlAndCurFace><FaceAmt>600000</FaceAmt>"
+                "<AmtsdVal>300000</AmtsdVal></OrgnlAndCurFace>",
+                "price": "<Val><Rate>100</Rate></Val>",
+            },
+            "TradDtls/ConfQty/OrgnlAndCurFace/AmtsdVal",
+            "factor",
+        ),
+    ],
+)
+def test_setr027_is_rejected_with_the_cause(parts, field, cause):
+    assert_rejected(trade(**parts), field, cause)
+
+
+def test_neutral_iso_elements_pass():
+    net = PLAIN["net"] + "<OrgnlCcyAndOrdrdAmt Ccy='JPY'>300330</OrgnlCcyAndOrdrdAmt>"
+    factor = "<FinInstrmAttrbts><CurFctr>1.0</CurFctr></FinInstrmAttrbts>"
+    assert_taken(trade(after_side="<Pmt>APMT</Pmt>", net=net, rest=factor))
+
+
+def test_a_mapping_that_does_not_read_an_amount_rejects_it(tmp_path):
+    rules = own_mapping(tmp_path, 'extends = "fix44/AK"\nleaves_out = ["funds[0]/accrued"]')
+    assert_rejected(fix("AK", "159=3|", rules=rules), "159", "accrued interest")
+    assert_taken(fix("AK", "159=0|", rules=rules))
+
+
+@pytest.mark.parametrize(
+    "naming",
+    [
+        'ignores = ["172"]',
+        'ignores = "78/172"',
+        'leaves_out = ["78/172"]',
+        '[[field]]\nat = "78/172"\nto = "@"',
+    ],
+)
+def test_a_mapping_ignores_a_field_by_naming_it(tmp_path, naming):
+    rules = own_mapping(tmp_path, f'extends = "fix44/J"\n{naming}')
+    assert_taken(fix("J", accounts=ONE + "172=1|", rules=rules))
+    assert_rejected(fix("J", "228=0.5|", rules=rules), "228", "factor")
+
+
+def test_a_conditional_rule_reads_a_field_only_where_its_condition_holds(tmp_path):
+    rules = own_mapping(
+        tmp_path, 'extends = "fix44/AK"\n[[field]]\nat = "231"\nto = "@"\nwhen = { 167 = ["CS"] }'
+    )
+    assert_taken(fix("AK", "167=CS|231=100|", rules=rules))
+    assert_rejected(fix("AK", "167=CORP|231=100|", rules=rules), "231", "multiplier")
+
+
+def test_ignoring_one_mt_amount_leaves_the_others_checked(tmp_path):
+    rules = own_mapping(tmp_path, 'extends = "mt/MT515"\nignores = ["SETDET/AMT/19SHIP"]')
+    assert_taken(mt515(amounts(":19A::SHIP//JPY5,"), rules=rules))
+    assert_rejected(
+        mt515(amounts(":19A::WITH//JPY5,"), rules=rules), "SETDET/AMT[5]/19WITH/amount", "fee or tax"
+    )
+
+
+def test_leaving_out_a_check_of_an_earlier_release_still_works(tmp_path):
+    rules = own_mapping(tmp_path, 'extends = "mt/MT515"\nleaves_out = ["CONFDET/22PAYM/code"]')
+    assert_taken(mt515(("APMT", "FREE"), rules=rules))
+    with pytest.raises(MappingError, match="no rule there is for CONFDET"):
+        own_mapping(tmp_path, 'extends = "mt/MT515"\nleaves_out = ["CONFDET"]')
+
+
+def test_a_copy_of_a_released_mapping_is_protected(tmp_path):
+    with tarfile.open(TESTS / "released" / "7470dd4" / "shipped.tar.xz") as shipped:
+        rules = own_mapping(tmp_path, shipped.extractfile("mappings/fix44/J.toml").read().decode())
+    assert_taken(fix("J", "167=CS|", rules=rules))
+    assert_rejected(fix("J", "228=0.5|", rules=rules), "228", "factor")
+    assert_rejected(fix("J", "159=20|", rules=rules), "159", "accrued interest")
