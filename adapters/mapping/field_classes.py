@@ -82,15 +82,18 @@ class FieldClasses(Rule):
         return [(holder.strip("."), at) for holder in fields.within or self.within for at in fields.at]
 
     def is_material(self, place: str) -> bool:
-        """Return whether `place` is a material field, or the element or MT field that holds its value."""
-        material = (
-            f"{holder}/{at}".lstrip("/") for each in self.material for holder, at in self.places(each)
-        )
+        """Return whether `place` is a material field or holds one, other than as a whole sequence."""
         try:
             depth = len(parse_path(place))
         except ValueError:
             return False
-        return any(overlaps(place, other) and other.count("/") <= depth for other in material)
+        material = (pair for fields in self.material for pair in self.places(fields))
+        wholes = (
+            f"{holder}/{at}".lstrip("/")
+            for holder, at in material
+            if depth > len(holder.split("/")) or not holder
+        )
+        return any(overlaps(place, whole) and whole.count("/") <= depth for whole in wholes)
 
 
 @cache

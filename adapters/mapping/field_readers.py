@@ -1,9 +1,9 @@
 """Finds the native fields that the rules of a mapping read: in every message, or in a given one."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from adapters.mapping.paths import ABSENT, PRESENT, PlaceCondition, Tree, find, parse_path
+from adapters.mapping.paths import ABSENT, PRESENT, PlaceCondition, Step, Tree, find, parse_path
 from adapters.mapping.rules import HERE, PARENT, GroupRule, Level, MappingFile
 
 
@@ -20,17 +20,21 @@ class FieldReader:
     conditions: tuple[PlaceCondition, ...]
     place: str
 
-    def always_reads(self, place: str, assumed: Sequence[PlaceCondition]) -> bool:
-        """Return whether the rule reads `place` wherever it stands, in all messages that fulfil `assumed`."""
-        paths = (self.at, *(group.at for group in self.groups))
+    @property
+    def choosing_steps(self) -> list[Step]:
+        """The steps on the way to the field that reach only some of its occurrences."""
+        paths = (*(group.at for group in self.groups), self.at)
+        return [step for at in paths for step in parse_path(at) if step.chooses or step.name == PARENT]
+
+    @property
+    def message_conditions(self) -> tuple[PlaceCondition, ...] | None:
+        """All conditions of the rule and its groups; None if they differ from entry to entry."""
         conditions = (*self.conditions, *(each for group in self.groups for each in group.conditions))
-        at_top = all(group.at == HERE for group in self.groups)
-        fulfilled = {(each.place, each.values) for each in assumed if at_top}
-        return (
-            f"{place}/".startswith(f"{self.place}/")
-            and all((each.place, each.values) in fulfilled for each in conditions)
-            and not any(step.chooses or step.name == PARENT for at in paths for step in parse_path(at))
-        )
+        return None if conditions and any(group.at != HERE for group in self.groups) else conditions
+
+    def contains(self, place: str) -> bool:
+        """Return whether `place` is the field that the rule reads, or lies in it."""
+        return f"{place}/".startswith(f"{self.place}/")
 
     def places(self, message: Tree) -> Iterator[str]:
         """Yield the occurrences that the rule reads in a message: "78[2]/742"."""
@@ -53,6 +57,26 @@ class FieldReader:
                 for place, entry in (("", parent),) if group.at == HERE else find(parent, group.at_path):
                     if isinstance(entry, dict):
                         yield outer, f"{outer}{place}/" if place else outer, {**entry, PARENT: parent}
+
+
+def is_always_read(
+    place: str, readers: Sequence[FieldReader], assumed: Sequence[PlaceCondition] = ()
+) -> bool:
+    """Return whether every occurrence of `place` is read, in all messages that fulfil `assumed`.
+
+    One rule may read them all, or two rules may share them: `136[139=9]` and `136[139!=9]`.
+    """
+    fulfilled = {(each.place, each.values) for each in assumed}
+    choices = [
+        reader.choosing_steps
+        for reader in readers
+        if reader.contains(place)
+        and (conditions := reader.message_conditions) is not None
+        and all((each.place, each.values) in fulfilled for each in conditions)
+    ]
+    single = [steps[0] for steps in choices if len(steps) == 1]
+    tests = {(step.name, step.tests[0]) for step in single if len(step.tests) == 1}
+    return [] in choices or any((name, replace(test, equal=not test.equal)) in tests for name, test in tests)
 
 
 def field_readers(mapping: MappingFile) -> Iterator[FieldReader]:

@@ -13,10 +13,10 @@ from typing import Any, Final
 from adapters.format import Decoded
 from adapters.mapping.converters import texts_in
 from adapters.mapping.field_classes import FieldClasses, MaterialFields, field_classes, overlaps
-from adapters.mapping.field_readers import FieldReader, field_readers
+from adapters.mapping.field_readers import FieldReader, field_readers, is_always_read
 from adapters.mapping.paths import PlaceCondition, Tree, all_getter, conditions_of, find, parse_path
 from adapters.mapping.read import FIELD_CHARACTERS_MAX, Given
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules import PARENT, MappingFile
 from adapters.mapping.steps import currency_code
 from canonical.amounts import total
 from canonical.currencies import MINOR_UNITS
@@ -57,7 +57,8 @@ class _Check:
 
     others: where the same figure may stand. These and the conditions each come with whether they count from
     the message and not from the holder.
-    readers: the rules that read the place in some messages.
+    readers: the rules that read the place in some messages. read_if: the conditions of those that then read
+    all its occurrences, which saves comparing places.
     """
 
     order: int
@@ -70,10 +71,13 @@ class _Check:
     when: tuple[tuple[bool, PlaceCondition], ...]
     unless: tuple[tuple[bool, PlaceCondition], ...]
     readers: tuple[FieldReader, ...]
+    read_if: tuple[tuple[PlaceCondition, ...], ...]
 
     def offends(self, mapping: MappingFile, message: Tree, level: Tree) -> bool:
-        """Return whether the field is material in one entry of its holder, whether it is read or not."""
+        """Return whether the field is material in one entry of its holder, and may be unread."""
         values = self.get(level)
+        if not values or any(all(each.holds(message) for each in rule) for rule in self.read_if):
+            return False
         return (
             any(self.is_material(mapping, message, value) for value in values)
             and all(condition.holds(message if top else level) for top, condition in self.when)
@@ -114,11 +118,16 @@ class _Holder:
         for level in self.entries(message) if self.entries else (message,):
             if not isinstance(level, dict):
                 continue
-            checks = [check for name in level if name in self.checks for check in self.checks[name]]
-            for check in self.wildcards:
-                names = (name for name in level if name[:2] == check.at[:2] and name not in self.classified)
-                checks += [_for_name(check, name) for name in names if name.isalnum()]
-            yield from (check for check in checks if check.offends(mapping, message, level))
+            for name in self.checks.keys() & level.keys():
+                for check in self.checks[name]:
+                    if check.offends(mapping, message, level):
+                        yield check
+            for wildcard in self.wildcards:
+                for name in level.keys() - self.classified:
+                    if name[:2] == wildcard.at[:2] and name.isalnum():
+                        check = _for_name(wildcard, name)
+                        if check.offends(mapping, message, level):
+                            yield check
 
 
 def _for_name(check: _Check, name: str) -> _Check:
@@ -190,7 +199,7 @@ def _prepare(mapping: MappingFile, scope: str) -> list[_Holder]:
         is_wildcard = name.endswith(_ANY)
         readers = [each for each in all_readers if overlaps(each.place, whole) and not fields.even_if_read]
         assumed = [condition for top, condition in _conditions(fields.when) if top]
-        is_settled = _is_ignored(mapping, whole, at) or any(r.always_reads(whole, assumed) for r in readers)
+        is_settled = _is_ignored(mapping, whole, at) or is_always_read(whole, readers, assumed)
         if is_settled or fields.scope not in ("trade", scope):
             continue
         entries = all_getter(parse_path(holder)) if holder else None
@@ -224,7 +233,17 @@ def _check(
         _conditions(fields.when),
         _conditions(fields.unless),
         tuple(readers),
+        tuple(_message_conditions(readers, f"{holder}/{at}".lstrip("/"))),
     )
+
+
+def _message_conditions(readers: Sequence[FieldReader], place: str) -> Iterator[tuple[PlaceCondition, ...]]:
+    """Yield the conditions of each rule that reads all of `place` depending on the message's fields alone."""
+    for reader in readers:
+        conditions = reader.message_conditions
+        is_whole = reader.contains(place) and not reader.choosing_steps
+        if is_whole and conditions and not any(each.place.startswith(("@", PARENT)) for each in conditions):
+            yield conditions
 
 
 def _conditions(table: dict[str, tuple[str, ...]]) -> tuple[tuple[bool, PlaceCondition], ...]:
@@ -237,7 +256,7 @@ def _classified(
 ) -> set[str]:
     """Collect the names in a holder that have a class of their own, or are always read or ignored."""
     material = [f"{outer}/{at}" for fields in classes.material for outer, at in classes.places(fields)]
-    always = [reader.place for reader in readers if reader.always_reads(reader.place, ())]
+    always = [reader.place for reader in readers if is_always_read(reader.place, [reader])]
     places = (*classes.read, *classes.harmless, *material, *always, *mapping.ignores)
     inside = (place for place in places if place.startswith(f"{holder}/") or "/" not in place)
     return {place.removeprefix(f"{holder}/").partition("/")[0] for place in inside}

@@ -1,5 +1,6 @@
 """Every field of every message that a node reads has a class, and the classes name only fields that exist."""
 
+from collections.abc import Iterator
 from functools import cache
 from xml.etree import ElementTree
 
@@ -7,32 +8,33 @@ import pytest
 from mapping_scene import FILES, mapping
 
 from adapters.formats.fix.dictionary import installed
-from adapters.formats.iso20022.tree import TREES, ElementGroup, tree
-from adapters.formats.swift_mt.layout import layout
+from adapters.formats.iso20022.tree import TREES, ElementGroup, group_of, tree
+from adapters.formats.swift_mt.layout import Sequence, layout
 from adapters.formats.swift_mt.messages import MESSAGES
 from adapters.mapping.field_classes import field_classes
 from adapters.mapping.field_readers import field_readers
+from adapters.mapping.rules import MappingFile
 
 FIX_DICTIONARIES = ("FIX.4.2", "FIX.4.4", "FIX.5.0SP2", "FIXT.1.1")
 INSTRUCTIONS = ("541", "543")  # a node only writes them
 
 
-def reading(kind, *, custodian=False):
+def reading(kind: str, *, custodian: bool = False) -> list[MappingFile]:
     """The shipped mappings that read messages of a format."""
     shipped = (mapping(f"{file.parent.name}/{file.stem}") for file in FILES)
     return [each for each in shipped if each.format == kind and (each.custodian if custodian else each.says)]
 
 
 @cache
-def fix_fields(version):
+def fix_fields(version: str) -> set[tuple[str, ...]]:
     """Each field of the messages that are read, as the names and tags of it and of all that contains it."""
     root = ElementTree.parse(installed(version)).getroot()  # noqa: S314  installed with quickfix
-    tags = {field.get("name"): field.get("number") for field in root.iterfind("fields/field")}
-    components = {part.get("name"): part for part in root.iterfind("components/component")}
+    tags = {field.attrib["name"]: field.attrib["number"] for field in root.iterfind("fields/field")}
+    components = {part.attrib["name"]: part for part in root.iterfind("components/component")}
 
-    def walk(element, outer):
+    def walk(element: ElementTree.Element, outer: tuple[str, ...]) -> Iterator[tuple[str, ...]]:
         for child in element:
-            name = child.get("name")
+            name = child.attrib["name"]
             own = (*outer, name) if child.tag == "component" else (*outer, tags[name], name)
             if child.tag == "field":
                 yield own
@@ -48,14 +50,14 @@ def fix_fields(version):
     }
 
 
-def fix_classified():
+def fix_classified() -> set[str]:
     classes = field_classes("fix")
     material = {at.rpartition("/")[2] for fields in classes.material for at in fields.at}
     return {*classes.read, *classes.harmless, *material}
 
 
 @pytest.mark.parametrize("version", FIX_DICTIONARIES)
-def test_every_fix_field_has_a_class(version):
+def test_every_fix_field_has_a_class(version: str):
     classified, fields = fix_classified(), fix_fields(version)
     assert len(fields) > 20
     assert sorted({field[-1] for field in fields if classified.isdisjoint(field)}) == []
@@ -86,13 +88,13 @@ def test_material_fix_fields_are_looked_for_wherever_the_dictionaries_have_them(
     assert {place for place in missed if not place.startswith("552/78/")} == set()
 
 
-def mt_places(sequence, outer=""):
+def mt_places(sequence: Sequence, outer: str = "") -> Iterator[str]:
     yield from (outer + name for name in sequence.places)
     for name, inner in sequence.sequences.items():
         yield from mt_places(inner, f"{outer}{name}/")
 
 
-def iso_places(group, outer=""):
+def iso_places(group: ElementGroup, outer: str = "") -> Iterator[str]:
     for name, member in group.members.items():
         if isinstance(member.node, ElementGroup):
             yield from iso_places(member.node, f"{outer}{name}/")
@@ -100,17 +102,19 @@ def iso_places(group, outer=""):
             yield outer + name
 
 
-def places_of(kind, *, custodian):
+def places_of(kind: str, *, custodian: bool) -> set[str]:
     """Each field of the messages of a format that are read, from custodians or from the two sides."""
     if kind == "swift_mt":
         types = [each for each in MESSAGES if each not in INSTRUCTIONS and each.startswith("54") is custodian]
-        return {place for each in types for place in mt_places(layout(each))}
+        return {place for top in map(layout, types) if top for place in mt_places(top)}
     read = {each.message[:8] for each in reading(kind, custodian=custodian)}
-    documents = (tree(name).node for name in set(TREES.values()) if name[:8] in read)
-    return {place for each in documents for body in each.members.values() for place in iso_places(body.node)}
+    documents = (group_of(tree(name)) for name in set(TREES.values()) if name[:8] in read)
+    return {
+        place for each in documents for body in each.members.values() for place in iso_places(group_of(body))
+    }
 
 
-def classified_places(kind, *, custodian):
+def classified_places(kind: str, *, custodian: bool) -> set[str]:
     classes = field_classes(kind)
     if custodian:
         return {*classes.custodian.read, *classes.custodian.harmless, *classes.custodian.material}
@@ -120,16 +124,16 @@ def classified_places(kind, *, custodian):
     return {*classes.read, *classes.harmless, *material}
 
 
-def is_within(inner, outer):
+def is_within(inner: str, outer: str) -> bool:
     return f"{inner}/".startswith(f"{outer}/")
 
 
 @pytest.mark.parametrize("custodian", [False, True])
 @pytest.mark.parametrize("kind", ["swift_mt", "iso20022"])
-def test_every_mt_field_and_iso_element_has_a_class(kind, custodian):
+def test_every_mt_field_and_iso_element_has_a_class(kind: str, *, custodian: bool):
     classified, places = classified_places(kind, custodian=custodian), places_of(kind, custodian=custodian)
 
-    def has_class(place):
+    def has_class(place: str) -> bool:
         holder, _, name = place.rpartition("/")
         if f"{holder}/{name[:2]}?/amount" in classified:
             return True
@@ -142,7 +146,7 @@ def test_every_mt_field_and_iso_element_has_a_class(kind, custodian):
 
 
 @pytest.mark.parametrize("kind", ["swift_mt", "iso20022"])
-def test_places_classed_as_read_are_read_by_a_shipped_mapping(kind):
+def test_places_classed_as_read_are_read_by_a_shipped_mapping(kind: str):
     classes = field_classes(kind)
     for custodian, listed in ((False, classes.read), (True, classes.custodian.read)):
         read = {each.place for one in reading(kind, custodian=custodian) for each in field_readers(one)}
@@ -158,4 +162,6 @@ def test_material_iso_elements_exist():
 
 
 def test_shipped_mappings_ignore_no_material_field():
-    assert [each.ignores for kind in ("fix", "swift_mt", "iso20022") for each in reading(kind) if each.ignores] == []
+    assert [
+        each.ignores for kind in ("fix", "swift_mt", "iso20022") for each in reading(kind) if each.ignores
+    ] == []

@@ -2,13 +2,14 @@
 
 import tarfile
 from decimal import Decimal
+from pathlib import Path
 
 import pytest
 from iso_trade import COMMISSION, PLAIN, TAX, trade
 from mapping_scene import FIX_VERSIONS, MAPPINGS, TESTS, codec, fix_bytes, given_for, mapping, sample
 
-from adapters.mapping.file import MappingError, load_mapping
-from adapters.mapping.mapping import read
+from adapters.mapping.file import MappingError, MappingFile, load_mapping
+from adapters.mapping.mapping import Read, read
 from canonical.problems import Rule
 
 TERMS = "54=1|48=JP3633400001|22=4|15=USD|75=20261120|64=20261125|6=50|"
@@ -22,14 +23,21 @@ HEADS = {
 }
 
 
-def fix(message, block="", accounts=ONE, *, dialect="fix44", rules=None):
+def fix(
+    message: str,
+    block: str = "",
+    accounts: str = ONE,
+    *,
+    dialect: str = "fix44",
+    rules: MappingFile | None = None,
+) -> Read:
     """What a FIX message says. block: further fields in front of the accounts."""
     name, text = f"{dialect}/{message}", HEADS[message] + block + (accounts if message in ("J", "AS") else "")
     decoded = codec(name).decode(fix_bytes(text, FIX_VERSIONS[dialect]))
     return read(rules or mapping(name), decoded, given_for(name))
 
 
-def mt515(*changes, rules=None):
+def mt515(*changes: tuple[str, str], rules: MappingFile | None = None) -> Read:
     """What the sample of an MT515 says. changes: a line of it, and the lines that take its place."""
     name, raw = sample("mt/MT515/confirmation")
     text = raw.decode()
@@ -39,26 +47,26 @@ def mt515(*changes, rules=None):
     return read(rules or mapping(name), codec(name).decode(text.encode()), given_for(name))
 
 
-def amounts(*lines):
+def amounts(*lines: str) -> tuple[str, str]:
     return ":16S:SETDET", "\n".join((":16R:AMT", *lines, ":16S:AMT", "{}"))
 
 
-def attributes(*lines):
+def attributes(*lines: str) -> tuple[str, str]:
     return ":16S:CONFDET", "\n".join((":16R:FIA", *lines, ":16S:FIA", "{}"))
 
 
-def assert_rejected(said, field, cause):
+def assert_rejected(said: Read, field: str, cause: str) -> None:
     assert said.messages == ()
     assert [(problem.field, problem.rule) for problem in said.problems] == [(field, Rule.UNSUPPORTED)]
     assert cause in said.problems[0].text
 
 
-def assert_taken(said):
+def assert_taken(said: Read) -> None:
     assert said.problems == ()
     assert said.messages
 
 
-def own_mapping(tmp_path, text):
+def own_mapping(tmp_path: Path, text: str) -> MappingFile:
     path = tmp_path / "own.toml"
     path.write_text(text)
     return load_mapping(path, MAPPINGS)
@@ -88,7 +96,9 @@ def own_mapping(tmp_path, text):
         ("172=1|", "172", "free of payment"),
     ],
 )
-def test_fix_message_is_rejected_with_the_cause(dialect, message, fields, field, cause):
+def test_fix_message_is_rejected_with_the_cause(
+    dialect: str, message: str, fields: str, field: str, cause: str
+):
     assert_rejected(fix(message, fields, dialect=dialect), field, cause)
 
 
@@ -102,7 +112,7 @@ def test_fix_message_is_rejected_with_the_cause(dialect, message, fields, field,
         "167=WAR|201=1|202=55|711=1|311=7203|",
     ],
 )
-def test_neutral_and_descriptive_fix_fields_pass(message, fields):
+def test_neutral_and_descriptive_fix_fields_pass(message: str, fields: str):
     assert_taken(fix(message, fields))
 
 
@@ -117,7 +127,7 @@ def test_neutral_and_descriptive_fix_fields_pass(message, fields):
         ("136=1|137=0.1|139=9|891=2|", "78[2]/136[1]/891", "in percent"),
     ],
 )
-def test_a_field_of_one_account_is_named_by_its_place(fields, field, cause):
+def test_a_field_of_one_account_is_named_by_its_place(fields: str, field: str, cause: str):
     assert_rejected(fix("J", accounts=TWO.format("", fields)), field, cause)
 
 
@@ -133,9 +143,9 @@ def test_a_cancellation_is_taken_whatever_it_repeats():
 
 @pytest.mark.parametrize("message", ["J", "AS"])
 @pytest.mark.parametrize("tag", ["159", "540"])
-def test_accrued_interest_of_a_block_belongs_to_its_only_account(message, tag):
+def test_accrued_interest_of_a_block_belongs_to_its_only_account(message: str, tag: str):
     said = fix(message, f"{tag}=20|", "78=1|79=F1|80=500|154=25020|")
-    assert said.messages[-1].funds[0].accrued.amount == Decimal(20)
+    assert said.messages[-1].model_dump()["funds"][0]["accrued"]["amount"] == Decimal(20)
 
 
 def test_accrued_interest_of_a_block_must_be_that_of_its_accounts():
@@ -170,7 +180,11 @@ def test_negative_accrued_interest_is_rejected_as_not_handled():
 @pytest.mark.parametrize(
     ("change", "field", "cause"),
     [
-        (amounts(":19A::RESU//USD379817,", ":92B::EXCH//USD/JPY/150,"), "SETDET/AMT[5]/19RESU/currency", "second currency"),
+        (
+            amounts(":19A::RESU//USD379817,", ":92B::EXCH//USD/JPY/150,"),
+            "SETDET/AMT[5]/19RESU/currency",
+            "second currency",
+        ),
         (amounts(":19A::OCMT//USD379817,"), "SETDET/AMT[5]/19OCMT/currency", "second currency"),
         (amounts(":19A::OCMT//JPY5,"), "SETDET/AMT[5]/19OCMT/amount", "other than the net amount"),
         (amounts(":19A::WITH//JPY5,"), "SETDET/AMT[5]/19WITH/amount", "fee or tax"),
@@ -183,7 +197,7 @@ def test_negative_accrued_interest_is_rejected_as_not_handled():
         (("SETR//TRAD", "SETR//PORT"), "SETDET/22SETR/code", "purchases and sales"),
     ],
 )
-def test_mt515_is_rejected_with_the_cause(change, field, cause):
+def test_mt515_is_rejected_with_the_cause(change: tuple[str, str], field: str, cause: str):
     assert_rejected(mt515(change), field, cause)
 
 
@@ -205,7 +219,11 @@ def test_a_second_amount_with_the_same_qualifier_is_not_dropped():
 @pytest.mark.parametrize(
     ("parts", "field", "cause"),
     [
-        ({"rest": "<FinInstrmAttrbts><CurFctr>0.5</CurFctr></FinInstrmAttrbts>"}, "FinInstrmAttrbts/CurFctr", "factor"),
+        (
+            {"rest": "<FinInstrmAttrbts><CurFctr>0.5</CurFctr></FinInstrmAttrbts>"},
+            "FinInstrmAttrbts/CurFctr",
+            "factor",
+        ),
         ({"after_side": "<TradTxTp><Cd>FUTR</Cd></TradTxTp>"}, "TradDtls/TradTxTp/Cd", "futures"),
         (
             {"amounts": f"{COMMISSION}{TAX}<ConvtdAmt><Amt Ccy='USD'>2002.2</Amt></ConvtdAmt>"},
@@ -223,7 +241,7 @@ def test_a_second_amount_with_the_same_qualifier_is_not_dropped():
         ),
     ],
 )
-def test_setr027_is_rejected_with_the_cause(parts, field, cause):
+def test_setr027_is_rejected_with_the_cause(parts: dict[str, str], field: str, cause: str):
     assert_rejected(trade(**parts), field, cause)
 
 
@@ -233,7 +251,7 @@ def test_neutral_iso_elements_pass():
     assert_taken(trade(after_side="<Pmt>APMT</Pmt>", net=net, rest=factor))
 
 
-def test_a_mapping_that_does_not_read_an_amount_rejects_it(tmp_path):
+def test_a_mapping_that_does_not_read_an_amount_rejects_it(tmp_path: Path):
     rules = own_mapping(tmp_path, 'extends = "fix44/AK"\nleaves_out = ["funds[0]/accrued"]')
     assert_rejected(fix("AK", "159=3|", rules=rules), "159", "accrued interest")
     assert_taken(fix("AK", "159=0|", rules=rules))
@@ -248,13 +266,13 @@ def test_a_mapping_that_does_not_read_an_amount_rejects_it(tmp_path):
         '[[field]]\nat = "78/172"\nto = "@"',
     ],
 )
-def test_a_mapping_ignores_a_field_by_naming_it(tmp_path, naming):
+def test_a_mapping_ignores_a_field_by_naming_it(tmp_path: Path, naming: str):
     rules = own_mapping(tmp_path, f'extends = "fix44/J"\n{naming}')
     assert_taken(fix("J", accounts=ONE + "172=1|", rules=rules))
     assert_rejected(fix("J", "228=0.5|", rules=rules), "228", "factor")
 
 
-def test_a_conditional_rule_reads_a_field_only_where_its_condition_holds(tmp_path):
+def test_a_conditional_rule_reads_a_field_only_where_its_condition_holds(tmp_path: Path):
     rules = own_mapping(
         tmp_path, 'extends = "fix44/AK"\n[[field]]\nat = "231"\nto = "@"\nwhen = { 167 = ["CS"] }'
     )
@@ -262,7 +280,7 @@ def test_a_conditional_rule_reads_a_field_only_where_its_condition_holds(tmp_pat
     assert_rejected(fix("AK", "167=CORP|231=100|", rules=rules), "231", "multiplier")
 
 
-def test_ignoring_one_mt_amount_leaves_the_others_checked(tmp_path):
+def test_ignoring_one_mt_amount_leaves_the_others_checked(tmp_path: Path):
     rules = own_mapping(tmp_path, 'extends = "mt/MT515"\nignores = ["SETDET/AMT/19SHIP"]')
     assert_taken(mt515(amounts(":19A::SHIP//JPY5,"), rules=rules))
     assert_rejected(
@@ -270,16 +288,18 @@ def test_ignoring_one_mt_amount_leaves_the_others_checked(tmp_path):
     )
 
 
-def test_leaving_out_a_check_of_an_earlier_release_still_works(tmp_path):
+def test_leaving_out_a_check_of_an_earlier_release_still_works(tmp_path: Path):
     rules = own_mapping(tmp_path, 'extends = "mt/MT515"\nleaves_out = ["CONFDET/22PAYM/code"]')
     assert_taken(mt515(("APMT", "FREE"), rules=rules))
     with pytest.raises(MappingError, match="no rule there is for CONFDET"):
         own_mapping(tmp_path, 'extends = "mt/MT515"\nleaves_out = ["CONFDET"]')
 
 
-def test_a_copy_of_a_released_mapping_is_protected(tmp_path):
+def test_a_copy_of_a_released_mapping_is_protected(tmp_path: Path):
     with tarfile.open(TESTS / "released" / "7470dd4" / "shipped.tar.xz") as shipped:
-        rules = own_mapping(tmp_path, shipped.extractfile("mappings/fix44/J.toml").read().decode())
+        released = shipped.extractfile("mappings/fix44/J.toml")
+        assert released is not None
+        rules = own_mapping(tmp_path, released.read().decode())
     assert_taken(fix("J", "167=CS|", rules=rules))
     assert_rejected(fix("J", "228=0.5|", rules=rules), "228", "factor")
     assert_rejected(fix("J", "159=20|", rules=rules), "159", "accrued interest")
