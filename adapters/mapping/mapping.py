@@ -131,7 +131,7 @@ def _read(
         messages = _messages(says, reading.document)
     if not messages:
         reading = gather(mapping, parts, given, wanted, traced=True)
-        reading.problems[:0] = unread
+        reading.problems[:0] = unread_material_fields(mapping, kinds, parts, given, reading.problems)
         for found in _complete(mapping, reading.document, complete):
             problem = problem_at(mapping, reading, found.field, found.rule, found.text)
             reading.problems.append(problem.model_copy(update={"path": found.path}))

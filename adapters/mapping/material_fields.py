@@ -8,6 +8,7 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
+from itertools import islice
 from typing import Any, Final
 
 from adapters.format import Decoded
@@ -29,14 +30,22 @@ _WITH_TRADE: Final = _WITH_AMOUNTS | {Kind.EXECUTION_NOTICE, Kind.ALLOCATION_INS
 _CURRENCY: Final = "@currency"
 _ANY: Final = "?"
 _NUMBER: Final = re.compile(r"[+-]?(?:[0-9]{1,20}\.?[0-9]{0,20}|\.[0-9]{1,20})")
+_NUMBERING: Final = re.compile(r"^part [0-9]+: |\[[0-9]+\]")
 
 Values = Callable[[Tree], list[Any]]
 
 
 def unread_material_fields(
-    mapping: MappingFile, kinds: Sequence[Kind], parts: Sequence[Decoded], given: Given
+    mapping: MappingFile,
+    kinds: Sequence[Kind],
+    parts: Sequence[Decoded],
+    given: Given,
+    known: Sequence[Problem] = (),
 ) -> list[Problem]:
-    """List the problems with material fields in native messages that together say `kinds`."""
+    """List the problems with material fields in native messages that together say `kinds`.
+
+    known: the problems that the mapping's own rules have found. Their topics are not reported again.
+    """
     if _WITH_TRADE.isdisjoint(kinds):
         return []
     scope = "trade" if _WITH_AMOUNTS.isdisjoint(kinds) else "amounts"
@@ -47,7 +56,18 @@ def unread_material_fields(
     for number, part in enumerate(parts, start=1):
         suspects = [check for holder in holders for check in holder.suspects(mapping, part.fields)]
         if suspects:
-            problems += _report(mapping, suspects, part, given, f"part {number}: " if number > 1 else "")
+            prefix = f"part {number}: " if number > 1 else ""
+            found = _report(mapping, suspects, {**part.fields, **given}, _topics(mapping, known))
+            problems += (
+                Problem(
+                    field=(prefix + place)[:FIELD_CHARACTERS_MAX],
+                    value=shortened(texts_in(value)),
+                    rule=Rule.UNSUPPORTED,
+                    text=cause,
+                    line=part.line,
+                )
+                for place, value, cause in islice(found, PROBLEMS_PER_MESSAGE_MAX)
+            )
     return problems[:PROBLEMS_PER_MESSAGE_MAX]
 
 
@@ -136,26 +156,30 @@ def _for_name(check: _Check, name: str) -> _Check:
     return replace(check, at=at, get=all_getter(parse_path(at)))
 
 
+def _topics(mapping: MappingFile, problems: Sequence[Problem]) -> set[str]:
+    """Collect the topics of the material fields that `problems` reject as not handled."""
+    classes = field_classes(mapping.format)
+    rejected = {_NUMBERING.sub("", each.field) for each in problems if each.rule is Rule.UNSUPPORTED}
+    return {
+        fields.topic
+        for fields in (classes.material if rejected else ())
+        if any(f"{holder}/{at}".lstrip("/") in rejected for holder, at in classes.places(fields))
+    }
+
+
 def _report(
-    mapping: MappingFile, suspects: Sequence[_Check], part: Decoded, given: Given, prefix: str
-) -> Iterator[Problem]:
-    """Yield a problem for each occurrence that no rule reads; for each topic, those of its first field."""
-    message, reported = {**part.fields, **given}, set[str]()
-    distinct = {(check.order, check.at): check for check in suspects}
-    for _, check in sorted(distinct.items()):
-        if check.fields.topic in reported:
+    mapping: MappingFile, suspects: Sequence[_Check], message: Tree, reported: set[str]
+) -> Iterator[tuple[str, Any, str]]:
+    """Yield place, value and cause of each unread occurrence; of a topic, only those of its first field."""
+    for _, check in sorted({(check.order, check.at): check for check in suspects}.items()):
+        topic = check.fields.topic
+        if topic and topic in reported:
             continue
         read = {place for reader in check.readers for place in reader.places(message)}
         for place, value in _occurrences(mapping, check, message):
             if not _is_read(place, read):
-                reported.update(filter(None, (check.fields.topic,)))
-                yield Problem(
-                    field=(prefix + place.removesuffix("/#"))[:FIELD_CHARACTERS_MAX],
-                    value=shortened(texts_in(value)),
-                    rule=Rule.UNSUPPORTED,
-                    text=check.fields.cause,
-                    line=part.line,
-                )
+                reported.add(topic)
+                yield place.removesuffix("/#"), value, check.fields.cause
 
 
 def _occurrences(mapping: MappingFile, check: _Check, message: Tree) -> Iterator[tuple[str, Any]]:
