@@ -8,6 +8,9 @@ from typing import Any, NoReturn
 
 from adapters.characters import text_of
 
+DEPTH_MAX = 64
+
+_TOO_DEEP = f"tables and lists are nested more than {DEPTH_MAX} levels deep: check the brackets and dots"
 _PLACE = re.compile(r" \(at line (\d+), column (\d+)\)$")
 _CODE = re.compile(r"""(?<![\w.:"'-])0[0-9]+(?![\w.:"'-])""")
 _VALUE = "write a text between quotation marks, and a number as digits, without separators or units"
@@ -26,9 +29,18 @@ def toml_of(raw: bytes, parse_float: Callable[[str], Any] = float) -> dict[str, 
     """What a TOML file says. Raises ValueError, which names the place, and what to write there instead."""
     text = text_of(raw).replace("\r\n", "\n").removesuffix("\n") + "\n"  # a fault at the end has a line too
     try:
-        return tomllib.loads(text, parse_float=parse_float)
+        table = tomllib.loads(text, parse_float=parse_float)
     except tomllib.TOMLDecodeError as error:
         _refuse(text, error)
+    except RecursionError as error:
+        raise ValueError(_TOO_DEEP) from error
+    level: list[Any] = [table]
+    for _ in range(DEPTH_MAX):  # dotted names nest without recursion in the parser, but not in its callers
+        held = (each.values() if isinstance(each, dict) else each for each in level)
+        level = [inner for values in held for inner in values if isinstance(inner, dict | list)]
+    if level:
+        raise ValueError(_TOO_DEEP)
+    return table
 
 
 def _refuse(text: str, error: tomllib.TOMLDecodeError) -> NoReturn:

@@ -1,12 +1,14 @@
 """Loads a mapping file. What may stand in one: rules.py beside it, docs/integrators/mapping-reference.md."""
 
+import os
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from adapters.characters import text_of
 from adapters.errors import YakujoError
 from adapters.mapping.check import mistakes
-from adapters.mapping.extend import ExtensionError, extended
+from adapters.mapping.extend import LEAVES_OUT, ExtensionError, extended
 from adapters.mapping.mistakes import Mistake, understood, with_lines
 from adapters.mapping.rules import MappingFile
 from adapters.toml_text import toml_of
@@ -59,9 +61,32 @@ def _table(path: Path, shipped: Path | None, depth: int) -> dict[str, Any]:
     if not isinstance(name, str) or not depth:
         raise MappingError(f'{path}: {EXTENDS} names one file, as in "fix44/AS", and no circle of them')
     base = path.parent / f"{name}.toml"
-    if shipped is not None and not base.is_file():
+    if shipped is not None and not os.path.isfile(base):  # noqa: PTH113 - Path.is_file raises for a long name
         base = shipped / f"{name}.toml"
+    other = _table(base, shipped, depth - 1)
+    for file, table in ((base, other), (path, own)):
+        if fault := next(_find_type_faults(table), ""):
+            raise MappingError(f"{file}: {fault}")
     try:
-        return extended(_table(base, shipped, depth - 1), own)
+        return extended(other, own)
     except ExtensionError as error:
         raise MappingError(f"{path}, which builds on {name}: {error}") from error
+
+
+def _find_type_faults(table: dict[str, Any]) -> Iterator[str]:
+    """Check the settings by which the rules of two files are joined. Validation sees only the result."""
+    for name in (LEAVES_OUT, "at", "to"):
+        value = table.get(name, "")
+        if not all(isinstance(place, str) for place in (value if isinstance(value, list) else [value])):
+            yield f'{name} = {value}: not a text: put it in quotes, as in "54"'
+    if not isinstance(table.get("where", {}), dict):
+        yield "where: not a table: write { name = value }"
+    for kind in ("field", "constant", "group"):
+        rules = table.get(kind, [])
+        if not isinstance(rules, list) or not all(isinstance(rule, dict) for rule in rules):
+            yield f"{kind}: not a list of rules: begin each one with [[{kind}]]"
+            continue
+        for rule in rules:
+            yield from _find_type_faults(rule)
+            if kind == "constant" and not isinstance(rule.get("at"), str):
+                yield 'a constant has one place: write it as in at = "54"'

@@ -3,7 +3,7 @@
 from functools import cached_property
 from typing import Annotated, Any
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
+from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field
 
 from adapters.mapping.paths import PlaceCondition, conditions_of, parse_path
 
@@ -23,7 +23,8 @@ def _is_path(text: str) -> str:
     return text
 
 
-Place = Annotated[str, BeforeValidator(_is_path)]
+Place = Annotated[str, AfterValidator(_is_path)]
+OptionalPlace = Annotated[str, AfterValidator(lambda text: text and _is_path(text))]
 AnyPlaces = Annotated[
     tuple[Place, ...], BeforeValidator(_one_is_a_list, json_schema_input_type=str | tuple[str, ...])
 ]
