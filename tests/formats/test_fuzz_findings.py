@@ -7,6 +7,7 @@ from mapping_scene import codec, sample
 
 from adapters.formats.delimited.format import Delimited
 from adapters.formats.delimited.layout import DelimitedLayout
+from adapters.formats.fixed_width.settings import FixedWidthSettings
 
 CSV = Delimited(DelimitedLayout(name="orders", columns=("ref", "fund", "quantity"), group_by=("ref",)))
 UNSUMMABLE = ["sNaN", "NaN", "Infinity", "1E+9999999", "1E-9999999"]
@@ -34,3 +35,15 @@ def test_a_fixed_width_field_that_cannot_be_added_up_fails_the_trailer(field: st
 def test_utf_16_that_ends_within_its_first_character(raw: bytes):
     assert not CSV.survey(io.BytesIO(raw)).sections
     assert CSV.decode(raw)[0].problems
+
+
+def test_a_problem_that_quotes_long_values_is_cut_to_fit():
+    fields = [{"name": "ref", "bytes": 1}, {"name": "note", "bytes": 600}]
+    layout = {"record_bytes": 601, "group_by": ["ref"], "shared": ["note"]}
+    reader = FixedWidthSettings().codec(
+        "notes", {**layout, "records": [{"role": "detail", "fields": fields}]}
+    )
+    [message] = reader.decode(b"A" + b"x" * 600 + b"\nA" + b"y" * 600)
+    [problem] = message.problems
+    assert problem.text.startswith("Record 1 of the same message says 'xxx")
+    assert problem.text.endswith("xxx'; both must say the same.")

@@ -11,6 +11,7 @@ from decimal import Decimal
 from functools import lru_cache
 from typing import Final
 
+from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.errors import is_error
 from adapters.mapping.typed import day_of, plain_number
 from canonical.problems import Problem, Rule, shortened
@@ -59,7 +60,7 @@ def disagreeing(column: str, cells: Cells) -> Iterator[Problem]:
             advice = f"The spreadsheet shows an error here, and {other}: correct the cell's formula."
         else:
             advice = f"{other[0].upper()}{other[1:]}; both must say the same."
-        yield Problem(field=column, value=shortened(text), rule=Rule.STRUCTURE, text=advice, line=line)
+        yield build_problem(field=column, value=text, rule=Rule.STRUCTURE, text=advice, line=line)
 
 
 @lru_cache(maxsize=1024)  # the rows of a message have most values in common

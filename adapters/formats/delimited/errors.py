@@ -4,10 +4,11 @@ import re
 from collections.abc import Collection, Iterator
 from typing import Final
 
+from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.columns import FileHeader
 from adapters.formats.delimited.recognition import REMARKS, plain_name
 from adapters.formats.delimited.rows import DelimitedRow
-from canonical.problems import Problem, Rule, shortened
+from canonical.problems import Problem, Rule
 
 _ERROR: Final = re.compile(r"#(?:N/A(?:\s.*)?|GETTING_DATA|[A-Z]+(?:/0)?[!?])|Err:[0-9]{3}", re.IGNORECASE)
 _TOO_NARROW: Final = re.compile(r"#{3,}")
@@ -36,4 +37,4 @@ def error_at(column: str, text: str, line: int) -> Problem:
     said = "the spreadsheet shows an error here: correct the cell's formula"
     if _TOO_NARROW.fullmatch(text):
         said = "the column was too narrow to show the value: make it wider, and save the file again"
-    return Problem(field=column, value=shortened(text), rule=Rule.MALFORMED, text=said, line=line)
+    return build_problem(field=column, value=text, rule=Rule.MALFORMED, text=said, line=line)

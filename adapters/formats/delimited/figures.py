@@ -8,6 +8,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
+from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.columns import FileHeader
 from adapters.formats.delimited.layout import DelimitedLayout
 from adapters.formats.delimited.recognition import REMARKS, plain_name
@@ -110,7 +111,7 @@ def ambiguous(row: DelimitedRow, header: FileHeader, references: Collection[str]
     """A problem for each number that may be a thousand times another, as `header.commas` says why."""
     for column, cell, _ in _matching(_DECIMAL_COMMA, row, header):
         text = f"not a plain number: {why_no_number('0,5')}"
-        yield Problem(field=column, value=shortened(cell), rule=Rule.MALFORMED, text=text, line=row.line)
+        yield build_problem(field=column, value=cell, rule=Rule.MALFORMED, text=text, line=row.line)
     exact = row.exact if isinstance(row, SheetRow) else ()
     for column, cell, found in _matching(_EITHER, row, header):
         if header.places[column] not in exact and column not in references:
@@ -119,7 +120,7 @@ def ambiguous(row: DelimitedRow, header: FileHeader, references: Collection[str]
                 f"may be {whole}{rest}, or {whole} and decimals, because {header.commas}: "
                 f"write {whole}{rest} without a separator, or {whole}.{rest}0"
             )
-            yield Problem(field=column, value=shortened(cell), rule=Rule.MALFORMED, text=text, line=row.line)
+            yield build_problem(field=column, value=cell, rule=Rule.MALFORMED, text=text, line=row.line)
 
 
 def rounded(row: DelimitedRow, header: FileHeader) -> Iterator[Problem]:
@@ -129,7 +130,7 @@ def rounded(row: DelimitedRow, header: FileHeader) -> Iterator[Problem]:
         "with all its digits"
     )
     for column, cell, _ in _matching(_POWER, row, header):
-        yield Problem(field=column, value=shortened(cell), rule=Rule.MALFORMED, text=text, line=row.line)
+        yield build_problem(field=column, value=cell, rule=Rule.MALFORMED, text=text, line=row.line)
 
 
 def _matching(

@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import BinaryIO, Final
 
+from adapters.bounded_problem import build_problem
 from adapters.format import Decoded, Fields
 from adapters.formats.delimited.agreement import agreed, disagreeing, same
 from adapters.formats.delimited.cells import kept_as_text, said_in
@@ -197,7 +198,7 @@ def _doubts(row: SheetRow, header: FileHeader, layout: DelimitedLayout) -> Itera
         told.add(doubt.once)
         rule = Rule.MALFORMED if doubt.hides else Rule.STRUCTURE
         value = shortened("".join(row.cells[place : place + 1])) if place >= 0 else ""
-        yield Problem(field=column, value=value, rule=rule, text=doubt.text, line=row.line)
+        yield build_problem(field=column, value=value, rule=rule, text=doubt.text, line=row.line)
 
 
 def _wrong_width(row: DelimitedRow, header: FileHeader) -> Problem:
@@ -205,14 +206,14 @@ def _wrong_width(row: DelimitedRow, header: FileHeader) -> Problem:
         beside = next(filter(str.strip, row.cells[header.width :]), "")
         text = "This cell stands right of the list, below no name: delete it, or name its column."
         value = shortened(beside.strip())
-        return Problem(field=WHOLE_ROW, value=value, rule=Rule.STRUCTURE, text=text, line=row.line)
+        return build_problem(field=WHOLE_ROW, value=value, rule=Rule.STRUCTURE, text=text, line=row.line)
     text = (
         f"The row has {len(row.cells)} cells and the file {header.width} columns; "
         "quote a cell that holds the delimiter, and leave no cell out."
     )
     if header.title and any(cell.endswith(header.title) for cell in row.cells[header.width - 1 :]):
         text = "Another list begins within this row: put a line end before it, or send it as its own file."
-    return Problem(field=WHOLE_ROW, rule=Rule.STRUCTURE, text=text, line=row.line)
+    return build_problem(field=WHOLE_ROW, rule=Rule.STRUCTURE, text=text, line=row.line)
 
 
 def _make_legible(reading: _Reading) -> None:
@@ -224,7 +225,7 @@ def _make_legible(reading: _Reading) -> None:
         reading.fields[column] = legible(cell)
         cause = "a NUL byte" if _NUL in cell else "bytes that are not in the file's character set"
         reading.problems.append(
-            Problem(
+            build_problem(
                 field=column,
                 value=shortened(legible(cell)),
                 rule=Rule.UNDECODABLE,
@@ -285,9 +286,9 @@ def _no_place(reading: _Reading, layout: DelimitedLayout) -> Problem:
     )
     if reading.sound and blank is not None:
         text = f"The row does not say to which message it belongs, {consequence}"
-        return Problem(field=blank, rule=Rule.REQUIRED, text=text, line=reading.line)
+        return build_problem(field=blank, rule=Rule.REQUIRED, text=text, line=reading.line)
     text = f"It is not clear to which message the row belongs, {consequence}"
-    return Problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=reading.line)
+    return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=reading.line)
 
 
 def _stray(group: list[_Reading], layout: DelimitedLayout) -> Decoded | None:
@@ -302,7 +303,7 @@ def _stray(group: list[_Reading], layout: DelimitedLayout) -> Decoded | None:
     text = "The line has nothing else of a trade: delete it if it is a note, or fill in its other cells."
     column = next(iter(filled), WHOLE_ROW)
     value = shortened(_text(fields, column))
-    problem = Problem(field=column, value=value, rule=Rule.STRUCTURE, text=text, line=group[0].line)
+    problem = build_problem(field=column, value=value, rule=Rule.STRUCTURE, text=text, line=group[0].line)
     return Decoded(layout.name, {}, (problem,), group[0].line)
 
 
@@ -358,7 +359,7 @@ def _capped(problems: Sequence[Problem]) -> tuple[Problem, ...]:
         return tuple(problems)
     kept = tuple(problems[: PROBLEMS_PER_MESSAGE_MAX - 1])
     text = f"There are {len(problems) - len(kept)} more problems; correct these first."
-    return (*kept, Problem(field=WHOLE_FILE, rule=problems[len(kept)].rule, text=text))
+    return (*kept, build_problem(field=WHOLE_FILE, rule=problems[len(kept)].rule, text=text))
 
 
 def written(messages: Sequence[Decoded], layout: DelimitedLayout) -> bytes:
@@ -406,7 +407,9 @@ def _without_column(fields: Fields, line: int, layout: DelimitedLayout) -> Itera
         if name != LINE and name not in layout.columns and value:
             text = "The layout has no such column, so the value was left out."
             said = shortened(legible(value)) if isinstance(value, str) else ""
-            yield Problem(field=shortened(name), value=said, rule=Rule.UNSUPPORTED, text=text, line=line)
+            yield build_problem(
+                field=shortened(name), value=said, rule=Rule.UNSUPPORTED, text=text, line=line
+            )
 
 
 def _not_held(cells: list[str], line: int, layout: DelimitedLayout) -> Iterator[Problem]:
@@ -414,7 +417,7 @@ def _not_held(cells: list[str], line: int, layout: DelimitedLayout) -> Iterator[
         if _lost(cell, layout):
             text = f"Characters that a file in {layout.encoding} cannot hold here were written as {GETA}."
             said = shortened(legible(cell))
-            yield Problem(field=column, value=said, rule=Rule.UNSUPPORTED, text=text, line=line)
+            yield build_problem(field=column, value=said, rule=Rule.UNSUPPORTED, text=text, line=line)
 
 
 def _line_count(cells: list[str]) -> int:

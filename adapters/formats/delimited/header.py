@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.columns import FileHeader, fitted
 from adapters.formats.delimited.figures import DecimalCommas, with_points
 from adapters.formats.delimited.layout import DelimitedLayout
@@ -186,13 +187,13 @@ def _problems(
                 f"Column {place + 1} of the header has the name of an earlier one, and other values: each "
                 "name may stand once."
             )
-            problems.append(Problem(field=name, rule=Rule.STRUCTURE, text=text, line=first.line))
+            problems.append(build_problem(field=name, rule=Rule.STRUCTURE, text=text, line=first.line))
     missing = [name for name in layout.must_have if name not in names]
     misspelt = [place for place in empty if names[place] and names[place] not in known]
     if len(missing) > len(misspelt) or not set(missing).isdisjoint(layout.group_by):
         for name in missing:
             text = "The file's header lacks this column; add it."
-            problems.append(Problem(field=name, rule=Rule.REQUIRED, text=text, line=first.line))
+            problems.append(build_problem(field=name, rule=Rule.REQUIRED, text=text, line=first.line))
     return problems
 
 
@@ -202,17 +203,21 @@ def _no_header(first: DelimitedRow, layout: DelimitedLayout) -> Problem:
     text = f"The first line names no known column; it must be a header in {layout.encoding} such as: {names}"
     said = layout.delimiter.join(first.cells)
     rule = Rule.UNDECODABLE if ILLEGIBLE.search(said) else Rule.STRUCTURE
-    return Problem(field=WHOLE_FILE, value=shortened(legible(said)), rule=rule, text=text, line=first.line)
+    return build_problem(
+        field=WHOLE_FILE, value=shortened(legible(said)), rule=rule, text=text, line=first.line
+    )
 
 
 def _unknown(place: int, name: str, line: int) -> Problem:
     shown = shortened(legible(name))
     if ILLEGIBLE.search(name):
         text = f"The name of column {place + 1} holds bytes that are not in the file's character set."
-        return Problem(field=shown, value=shown, rule=Rule.UNDECODABLE, text=text, line=line)
+        return build_problem(field=shown, value=shown, rule=Rule.UNDECODABLE, text=text, line=line)
     text = f"Column {place + 1} of the header is not known here; remove it or correct its name."
-    return Problem(field=shown or WHOLE_FILE, value=shown, rule=Rule.UNKNOWN_FIELD, text=text, line=line)
+    return build_problem(
+        field=shown or WHOLE_FILE, value=shown, rule=Rule.UNKNOWN_FIELD, text=text, line=line
+    )
 
 
 def _empty(text: str) -> Problem:
-    return Problem(field=WHOLE_FILE, rule=Rule.EMPTY, text=text)
+    return build_problem(field=WHOLE_FILE, rule=Rule.EMPTY, text=text)

@@ -3,8 +3,9 @@
 import re
 from typing import Final
 
+from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.rows import WHOLE_FILE, FileRefusedError
-from canonical.problems import Problem, Rule
+from canonical.problems import Rule
 
 _HEAD_BYTES: Final = 4096
 _SAVE: Final = "open it in Excel, save it as Excel Workbook (.xlsx), and send that"
@@ -31,5 +32,5 @@ def refuse_other_files(raw: bytes) -> None:
     text = raw[:_HEAD_BYTES].replace(b"\0", b"").lstrip(b"\xef\xbb\xbf\xff\xfe \t\r\n")
     for begins, kind in _KINDS:
         if re.match(begins, text, re.IGNORECASE):
-            problem = Problem(field=WHOLE_FILE, rule=Rule.UNDECODABLE, text=f"The file is {kind}.")
+            problem = build_problem(field=WHOLE_FILE, rule=Rule.UNDECODABLE, text=f"The file is {kind}.")
             raise FileRefusedError(problem)

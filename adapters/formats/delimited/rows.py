@@ -13,6 +13,7 @@ from itertools import islice
 from operator import itemgetter
 from typing import Final
 
+from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.layout import DelimitedLayout
 from adapters.formats.delimited.recognition import DelimitedDialect, quoted_cells
 from canonical.problems import Problem, Rule
@@ -231,9 +232,11 @@ def _misquoted(error: csv.Error, source: _Source, layout: DelimitedLayout) -> De
         raise FileRefusedError(_long_cell(line, layout)) from error
     if "end of data" in str(error):
         text = "A quote opened in this row is never closed, so the rest of the file cannot be read; close it."
-        raise FileRefusedError(Problem(field=WHOLE_ROW, rule=Rule.STRUCTURE, text=text, line=line)) from error
+        raise FileRefusedError(
+            build_problem(field=WHOLE_ROW, rule=Rule.STRUCTURE, text=text, line=line)
+        ) from error
     text = f"After a closing quote only {layout.delimiter!r} or a line end may follow; double inner quotes."
-    problem = Problem(field=WHOLE_ROW, rule=Rule.STRUCTURE, text=text, line=line)
+    problem = build_problem(field=WHOLE_ROW, rule=Rule.STRUCTURE, text=text, line=line)
     pieces = source.first_text.rstrip("\r\n").split(layout.delimiter, layout.limits.columns_max)
     guess = [piece.strip(layout.quote)[: layout.limits.characters_max] for piece in pieces]
     return DelimitedRow(line, guess, problem)
@@ -251,13 +254,13 @@ def check_limits(cells: list[str], line: int, layout: DelimitedLayout) -> None:
 def _long_cell(line: int, layout: DelimitedLayout) -> Problem:
     limit = f"a cell of more than {layout.limits.characters_max:,} characters"
     text = f"The row has {limit}; shorten it, or close its quote. Nothing in the file was used."
-    return Problem(field=WHOLE_ROW, rule=Rule.TOO_LARGE, text=text, line=line)
+    return build_problem(field=WHOLE_ROW, rule=Rule.TOO_LARGE, text=text, line=line)
 
 
 def too_large(held: str, remedy: str, line: int | None = None) -> Problem:
     """What is wrong with a file that holds too much."""
     text = f"The file has {held}. Nothing in it was used: {remedy}."
-    return Problem(field=WHOLE_FILE, rule=Rule.TOO_LARGE, text=text, line=line)
+    return build_problem(field=WHOLE_FILE, rule=Rule.TOO_LARGE, text=text, line=line)
 
 
 def legible(text: str) -> str:

@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from decimal import Decimal
 from typing import Final
 
+from adapters.bounded_problem import build_problem
 from adapters.control_totals import parse_summand
 from adapters.formats.delimited.cells import said_in
 from adapters.formats.delimited.columns import FileHeader
@@ -108,7 +109,9 @@ def refuse_scaled(row: DelimitedRow) -> None:
         if _SCALED.fullmatch(plain_name(cell)):
             text = "The file gives figures in thousands or more, which rounds them: write all their digits."
             value = shortened(cell.strip())
-            problem = Problem(field=WHOLE_FILE, value=value, rule=Rule.UNSUPPORTED, text=text, line=row.line)
+            problem = build_problem(
+                field=WHOLE_FILE, value=value, rule=Rule.UNSUPPORTED, text=text, line=row.line
+            )
             raise FileRefusedError(problem)
 
 
@@ -129,7 +132,9 @@ def check_above(rows: Iterable[DelimitedRow], header: FileHeader, below: Sequenc
                 "This line stands above the names of the columns and looks like a trade, so nothing in the "
                 "file was used: put the names above all trades, and send each list as a file of its own."
             )
-            raise FileRefusedError(Problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=row.line))
+            raise FileRefusedError(
+                build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=row.line)
+            )
 
 
 def _alike(row: DelimitedRow, other: DelimitedRow, header: FileHeader) -> int:
@@ -231,7 +236,7 @@ def _is_header(row: DelimitedRow, header: FileHeader) -> bool:
         return False
     if found != header.places:
         text = "The columns are named anew here, and in another order: send each list as a file of its own."
-        raise FileRefusedError(Problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=row.line))
+        raise FileRefusedError(build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=row.line))
     return True
 
 
@@ -329,7 +334,7 @@ def _lost(row: DelimitedRow, counted: int, count: int) -> Problem:
     )
     if counted <= count + _LINES_AROUND:
         text += " If it counts the header or itself too, tell your service provider."
-    return Problem(field=WHOLE_FILE, rule=Rule.SUM, text=text, line=row.line)
+    return build_problem(field=WHOLE_FILE, rule=Rule.SUM, text=text, line=row.line)
 
 
 def _cut_off(count: int) -> Problem:
@@ -337,7 +342,7 @@ def _cut_off(count: int) -> Problem:
         f"No line below the {count:,} rows counts them, as agreed: the file may be cut off, so nothing in it "
         "was used. Send all of it, with that line at its end."
     )
-    return Problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text)
+    return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text)
 
 
 def _no_sum(row: DelimitedRow) -> Problem:
@@ -345,4 +350,4 @@ def _no_sum(row: DelimitedRow) -> Problem:
         "This row has numbers alone, which are not the sums of their columns: it may be a part of a trade, "
         "so nothing in the file was used. Correct the row, or delete it, and send all again."
     )
-    return Problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=row.line)
+    return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=row.line)

@@ -15,6 +15,7 @@ from typing import BinaryIO, Final, Literal, TypeAlias
 
 from pydantic import BaseModel, ValidationError
 
+from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.agreement import is_as_above
 from adapters.formats.delimited.cells import QUOTES, said_in
 from adapters.formats.delimited.columns import FileHeader, fitted
@@ -349,7 +350,7 @@ def _key(row: DelimitedRow, places: list[int]) -> tuple[str, ...]:
 
 def _unclear(row: DelimitedRow) -> Problem:
     text = "It is not clear to which message the row belongs, so none was used; correct it and send all."
-    return row.problem or Problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=row.line)
+    return row.problem or build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=row.line)
 
 
 def _apart(layout: DelimitedLayout) -> Problem:
@@ -357,4 +358,4 @@ def _apart(layout: DelimitedLayout) -> Problem:
         "In a file of so many rows those of one message must stand together, and some do not. Nothing in it "
         f"was used: sort it by {', '.join(layout.group_by)}, and send it again."
     )
-    return Problem(field=layout.group_by[0], rule=Rule.STRUCTURE, text=text)
+    return build_problem(field=layout.group_by[0], rule=Rule.STRUCTURE, text=text)

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from io import BytesIO
 from typing import Final
 
+from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.header import named_in, place_of_header
 from adapters.formats.delimited.layout import DelimitedLayout
 from adapters.formats.delimited.recognition import HEADER_ROWS_MAX, known_names
@@ -143,17 +144,17 @@ def _several(sheets: Sequence[SheetRead]) -> Problem:
         f"{len(sheets)} sheets have trades: {names}. Nobody can tell which are meant, so none was used: put "
         "all into one sheet, or send each as a file of its own, and delete or hide a sheet that is not meant."
     )
-    return Problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text)
+    return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text)
 
 
 def _hidden(sheet: SheetRead) -> Problem:
     text = (
         f'The sheet "{sheet.name}" has the trades and is hidden: show it if it is meant, and send it again.'
     )
-    return Problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text)
+    return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text)
 
 
 def _unreadable(cause: str) -> Problem:
     advice = "save it as Excel Workbook (.xlsx) without a password, or as CSV, and send it again"
     text = cause if cause == ARCHIVE else f"The workbook {cause}; {advice}."
-    return Problem(field=WHOLE_FILE, rule=Rule.UNDECODABLE, text=text)
+    return build_problem(field=WHOLE_FILE, rule=Rule.UNDECODABLE, text=text)

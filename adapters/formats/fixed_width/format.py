@@ -17,6 +17,7 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import Final
 
+from adapters.bounded_problem import build_problem
 from adapters.control_totals import parse_summand
 from adapters.format import Decoded, Fields
 from adapters.formats.fixed_width.ebcdic import decoded, encoded
@@ -54,7 +55,7 @@ class RecordsRefusedError(Exception):
 
     def __init__(self, rule: Rule, text: str, line: int | None = None) -> None:
         super().__init__(text)
-        self.problem = Problem(field=WHOLE_FILE, rule=rule, text=text, line=line)
+        self.problem = build_problem(field=WHOLE_FILE, rule=rule, text=text, line=line)
 
 
 class FixedWidth:
@@ -88,7 +89,7 @@ class FixedWidth:
     def losses(self, messages: Sequence[Decoded]) -> list[Problem]:
         """A Problem for each field that is too narrow for its value, or whose characters the file lacks."""
         return [
-            Problem(
+            build_problem(
                 field=name,
                 value=shortened(value),
                 rule=Rule.UNSUPPORTED,
@@ -186,7 +187,9 @@ class FixedWidth:
         read.fields[kind.name] = shown = shortened(_shown(raw, kind, self._layout.encoding))
         if all(problem.field != kind.name for problem in read.problems):
             text = why.capitalize() + "."
-            found = Problem(field=kind.name, value=shown, rule=Rule.MALFORMED, text=text, line=read.number)
+            found = build_problem(
+                field=kind.name, value=shown, rule=Rule.MALFORMED, text=text, line=read.number
+            )
             read.problems.append(found)
 
     def _role_of(self, record: bytes) -> Role | None:
@@ -236,7 +239,7 @@ class FixedWidth:
             stated = str(parent.fields[name])
             if stated not in ("", value):
                 text = f"The details behind this record give {value}: correct it, or send what is missing."
-                yield Problem(field=name, value=stated, rule=Rule.SUM, text=text, line=parent.number)
+                yield build_problem(field=name, value=stated, rule=Rule.SUM, text=text, line=parent.number)
 
     def _unshared(self, read: RecordRead, first: RecordRead) -> Iterator[Problem]:
         """A problem for each shared field in which a detail says otherwise than the first of its group."""
@@ -245,7 +248,7 @@ class FixedWidth:
             if here != there:
                 text = f"Record {first.number} of the same message says {there!r}; both must say the same."
                 value = shortened(str(here))
-                yield Problem(field=name, value=value, rule=Rule.STRUCTURE, text=text, line=read.number)
+                yield build_problem(field=name, value=value, rule=Rule.STRUCTURE, text=text, line=read.number)
 
     def _one(self, role: Role, records: list[RecordRead]) -> RecordRead:
         found = [read for read in records if read.role == role]

@@ -9,6 +9,7 @@ from typing import BinaryIO, Final
 
 from pydantic import BaseModel, Field, ValidationError
 
+from adapters.bounded_problem import build_problem
 from adapters.control_totals import parse_summand
 from adapters.format import Decoded, Fields
 from adapters.formats.fixed_width.format import (
@@ -49,7 +50,7 @@ class SectionedFixedWidth(FixedWidth):
         size = file.seek(0, os.SEEK_END)
         if size > self._layout.bytes_max and "bytes_max" in self._layout.model_fields_set:
             text = f"The file has {size:,} bytes, and the limit is {self._layout.bytes_max:,}: split it."
-            return Survey(problems=(Problem(field=WHOLE_FILE, rule=Rule.TOO_LARGE, text=text),))
+            return Survey(problems=(build_problem(field=WHOLE_FILE, rule=Rule.TOO_LARGE, text=text),))
         try:
             return self._surveyed(file, size)
         except RecordsRefusedError as refused:

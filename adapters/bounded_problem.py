@@ -1,0 +1,29 @@
+"""Builds a Problem from texts of any length.
+
+A Problem raises where a text is too long or is no Unicode, and a sentence that quotes a file can be either.
+"""
+
+from typing import Final
+
+from canonical.problems import Problem, Rule, shortened
+
+_FIELD_CHARACTERS_MAX: Final = 256
+_TEXT_CHARACTERS_MAX: Final = 512
+
+
+def build_problem(*, field: str, value: str = "", rule: Rule, text: str, line: int | None = None) -> Problem:
+    """Return the Problem, with each text cut to the length that it allows."""
+    return Problem(
+        field=_cut_middle(field, _FIELD_CHARACTERS_MAX),
+        value=shortened(value),
+        rule=rule,
+        text=_cut_middle(text, _TEXT_CHARACTERS_MAX),
+        line=line,
+    )
+
+
+def _cut_middle(text: str, length: int) -> str:
+    """Shorten a text in its middle: the cause stands at its start, and the remedy at its end."""
+    text = text.encode("utf-8", "backslashreplace").decode("utf-8")
+    half = (length - 1) // 2
+    return text if len(text) <= length else f"{text[:half]}…{text[-half:]}"
