@@ -29,7 +29,8 @@ _USUAL_BOOK: Final = "xl/workbook.xml"
 _READ_BYTES: Final = 1 << 16
 _ESCAPED: Final = re.compile(r"_x([0-9A-Fa-f]{4})_")
 _NAME_CHARACTERS_MAX: Final = 31  # in Excel
-_FLAGS: Final = dict.fromkeys(("1", "true", "on"), True) | dict.fromkeys(("0", "false", "off", "none"), False)
+_YES: Final = ("1", "true", "on")
+_NO: Final = ("0", "false", "off", "none")
 _INDEX: Final = re.compile(r"\s*\+?([0-9]{1,10})(?:\.0*)?\s*")
 _DEPTH_MAX: Final = 100  # of elements; Excel writes about ten
 _TEXT, _PHONETIC, _STRIKE, _ITEM = (f"{MAIN} {name}" for name in ("t", "rPh", "strike", "si"))
@@ -240,9 +241,9 @@ def parse_index(text: str | None, otherwise: int = 0) -> int:
 def parse_flag(text: str | None, *, otherwise: bool = False) -> bool:
     """Parse a boolean in any letter case. An empty attribute counts as an absent one."""
     word = (text or "").strip().lower()
-    if word and word not in _FLAGS:
+    if word and word not in _YES + _NO:
         raise WorkbookUnreadableError(DAMAGED)
-    return _FLAGS.get(word, otherwise)
+    return word in _YES if word else otherwise
 
 
 def _says(tree: Any, name: str, attribute: str, *, otherwise: bool = False) -> bool:

@@ -62,7 +62,9 @@ class SectionedFixedWidth(FixedWidth):
         try:
             known = _RecordFacts.model_validate(section.known)
             cells = [raw[at : at + size] for at in range(0, len(raw), size + known.between)]
-            around = {role: RecordRead(0, role, dict(fields)) for role, fields in known.around.items()}
+            around: dict[Role, RecordRead] = {
+                role: RecordRead(0, role, dict(fields)) for role, fields in known.around.items()
+            }
             if self._is_section(cells, around):
                 return tuple(self._told(self._read_all(cells, section.line + 1), around))
             problem = NO_SECTION
