@@ -15,6 +15,7 @@ KINDS = (
     "custodian silent",
     "custodian answer",
     "custodian missing",
+    "kind of security",
     "member silent",
     "diverged",
     "disputed",
