@@ -38,6 +38,7 @@ def figures_text(fund: FundFigures) -> str:
     """What the agreed rules make of a fund: "by the rules: gross 28455000, … net 28486300"."""
     amounts = {"commission": fund.commission, "consumption tax": fund.consumption_tax}
     amounts |= {fee.kind.value: fee.charge for fee in fund.fees}
+    amounts |= {"accrued interest": fund.accrued} if fund.accrued is not None else {}
     gross = {} if fund.gross is None else {"gross": fund.gross}
     named = (f"{name} {plain(amount.amount)}" for name, amount in (gross | amounts).items())
     return f"by the rules: {', '.join(named)}, net {plain(fund.net.amount)}"

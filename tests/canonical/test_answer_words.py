@@ -1,5 +1,6 @@
 """What each side reads in an answer's text: of its own funds, of all that differs, in both languages."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -8,16 +9,27 @@ from trades import BROKER, INVESTOR, Replica, message, submission
 from worked import FOLDER, results, worked
 
 from canonical.answer import Answer, answers
-from canonical.answer_text import problem_text
+from canonical.answer_text import figures_text, problem_text
 from canonical.message import Role
 from canonical.problems import Problem, Rule
 from canonical.result import Result
 from canonical.rules import Rules
+from canonical.trade import FundFigures
 
 
 def heard(name: str, role: Role) -> Answer:
     """What a side hears of a worked example, at last, about its first message."""
     return answers(results(worked(FOLDER / f"{name}.toml"))[-1], role)[0]
+
+
+def test_calculated_figures_add_up_with_accrued_interest():
+    amounts = {"gross": 985_000, "commission": 985, "consumption_tax": 98, "accrued": 2000, "net": 988_083}
+    fund = {name: {"amount": str(amount), "currency": "JPY"} for name, amount in amounts.items()}
+    fund |= {"account": {"code": "F1", "scheme": "proprietary"}, "quantity": "1000000"}
+    fund |= {"price": {"value": "0.985", "currency": "JPY"}}
+    assert figures_text(FundFigures.model_validate_json(json.dumps(fund))) == (
+        "by the rules: gross 985000, commission 985, consumption tax 98, accrued interest 2000, net 988083"
+    )
 
 
 def test_each_fund_reads_its_own_figures():
