@@ -221,6 +221,8 @@ def _fitted(step, party, *, is_first=True):
     statement, absent = step.statement, step.absent.difference(party.needs).union(party.lacks)
     absent |= set() if is_first else {"count"}
     unsupported = statement.unsupported if statement.unsupported in party.says else None
+    if unsupported == "free" and step.role == BROKER and "amounts" in absent:
+        unsupported = None  # FIX says it of an account, and a notice of the block trade has none
     return replace(statement, unsupported=unsupported).without(absent)
 
 
