@@ -1700,6 +1700,8 @@ class Today(TypedDict):
     belongs to nothing, without rows. None of the numbers counts them.
     rejected: the institution's own messages of the day that were rejected and not sent again, and are about
     no open trade; without rows, and in none of the numbers.
+    delayed: answers, instructions and matching that an error has set aside at the service provider, of any
+    day; in none of the numbers.
     """
 
     institution: str
@@ -1720,6 +1722,7 @@ class Today(TypedDict):
     complete_from: NotRequired[str]
     settlement: list[OpenCause]
     rejected: list[OpenCause]
+    delayed: list[OpenCause]
 
 
 class ToldAnswer(TypedDict):

@@ -24,6 +24,7 @@ from node.inspection.view import View
 from node.network.network_file import Network
 from node.setup.settings import NodeSettings
 from node.store.connections import failure_of
+from node.store.internal_errors import report_request_error
 from node.store.readers import Readers
 from node.store.store import STORE_FILE
 
@@ -87,6 +88,7 @@ def _reply(given: tuple[NodeSettings, Network, float], question: Question[Any]) 
         return False, error.reply
     except Exception as error:  # noqa: BLE001 - whatever it is, the next question has nothing to do with it
         log.error("a query failed", error=type(error).__name__, where=place_of(error))  # noqa: TRY400 - its text may quote the store
+        report_request_error(settings.data_folder, "a query", error)
         return False, None
 
 

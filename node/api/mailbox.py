@@ -15,6 +15,8 @@ from node.api.questions import Questions
 from node.clients.client import Client
 from node.clients.parsing import Parser
 from node.clients.refusals import DirectReply
+from node.inbound.failed_messages import FailedMessage, read_one_by_one
+from node.inbound.stored import StoredArrival
 from node.inspection.view import View
 from node.outbound.due import ANSWER
 from node.store.store import Store, each
@@ -98,8 +100,10 @@ class NodeMailbox:
         return await self._questions.ask(lambda _: self._problems(served, raw))
 
     def _problems(self, client: Client, raw: bytes) -> tuple[Problem, ...]:
-        items = self._parser().items(client, hashlib.sha256(raw).hexdigest(), raw)
-        return tuple(p for item in items if isinstance(item, DirectReply) for p in item.answer.problems)
+        arrival = StoredArrival(0, client.name, hashlib.sha256(raw).hexdigest(), raw)
+        items = read_one_by_one(self._parser(), client, arrival)
+        replies = (item.reply if isinstance(item, FailedMessage) else item for item in items)
+        return tuple(p for reply in replies if isinstance(reply, DirectReply) for p in reply.answer.problems)
 
     async def answers(self, client: str, after: str, limit: int) -> list[Delivery] | None:
         """What is queued behind a delivery, in order, all up to that one acknowledged; None for no such."""

@@ -30,6 +30,7 @@ from node.inspection.heartbeat import LedgerReading
 from node.network.network_file import Network
 from node.register.register import Register
 from node.setup.settings import ApiSettings, NodeSettings, SettingsError
+from node.store.internal_errors import report_request_error
 from node.store.store import Store
 
 MAILBOX_QUESTIONS = 2  # of one client at once
@@ -127,6 +128,7 @@ class Api(Changeable):
         mailbox: Callable[[Questions], NodeMailbox],
     ) -> None:
         self._http = http
+        self._on_error = partial(report_request_error, settings.data_folder)
         self._readers = readers
         self._served = served
         self._make_mailbox = mailbox
@@ -144,7 +146,7 @@ class Api(Changeable):
             mailbox = self._make_mailbox(of_mailbox)
             await mailbox.look()
             served = self._served(questions, of_mailbox, mailbox)
-            self._link = HttpLink(self._http, mailbox, routes_of(served, self._readers))
+            self._link = HttpLink(self._http, mailbox, routes_of(served, self._readers), self._on_error)
             try:
                 await run_together((("http mailbox", mailbox.run()), ("http link", self._link.run(receive))))
             finally:

@@ -190,7 +190,8 @@ def _halted(stored: sqlite3.Connection, own: sqlite3.Connection) -> Reach:
     reasons = (
         (
             stored,
-            "this store's node decided nothing from there on: it lacked the contract, or all were stopped",
+            "this store's node decided nothing from there on, or not all: it lacked the contract, all were "
+            "stopped, or the matching failed",
         ),
         (own, "from there on this program lacks the contract that was chosen, or all were stopped"),
     )

@@ -141,8 +141,10 @@ def _log_file(processors: Sequence[Any]) -> TextIO:
 
 
 def _on_one_line(_: Any, __: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
-    """Text values without line ends and escape sequences, of bounded length."""
+    """Text values without line ends and escape sequences, of bounded length. A traceback stays whole."""
     for name, value in event.items():
+        if name == "exception":
+            continue
         if isinstance(value, str) and (len(value) > VALUE_CHARACTERS_MAX or not value.isprintable()):
             shown = "".join(c if c.isprintable() else " " for c in value)
             event[name] = (

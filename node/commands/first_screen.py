@@ -71,6 +71,7 @@ LISTED = {
     },
     "Keep and repair a node's data": {
         "backup": "Back up a running node, and bring it back",
+        "retry": "Retry work that an internal error has set aside",
         "scrub": "Read the whole archive again and check it",
         "restore": "Replace a damaged or lost store with a new one",
         "rebuild": "Rebuild the ledger's stream after most servers lost it",

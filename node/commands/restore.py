@@ -38,6 +38,7 @@ _WORDS = {
     "sealed_day": "old days in files",
     "part": "parts of messages",
     "outbox": "entries to publish",
+    "set_aside": "work that is set aside",
     "flight": "block in flight",
     "second_flight": "second block in flight",
 }

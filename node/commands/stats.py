@@ -20,6 +20,7 @@ from node.stats.compiling import Asked, assert_served, report
 from node.stats.replay_check import verified
 from node.stats.report import FiguresReport
 from node.stats.tables import write_csv
+from node.store.internal_errors import reporting_bugs
 from node.store.store import STORE_FILE
 
 By = Annotated[
@@ -81,7 +82,7 @@ def stats(
     """
     settings = readable_settings(folder)
     asked = Asked(by.time(), at, institution)
-    with reading(settings) as view:
+    with reading(settings) as view, reporting_bugs(settings.data_folder, "counting statistics"):
         if institution is not None:
             assert_served(view.connection, view.network, settings.sp, institution)
         found = _verified(view, asked) if verify else report(view.connection, view.network, asked)

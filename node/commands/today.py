@@ -122,8 +122,10 @@ def _print(console: Console, one: Today, clock: MarketClock, earlier: date | Non
     console.print(_when(one, clock, japanese=japanese), style="dim")
     failing = "照合済・決済不可の見込み" if japanese else "Agreed, and would not settle"
     rejected = "エラーになった貴社送信分" if japanese else "Your messages that were not accepted"
+    delayed = "サービスプロバイダーで保留中" if japanese else "Delayed at your service provider"
     needs_you, one_sided, waits = _sections(one.causes, japanese=japanese).items()
     for heading, causes in (
+        (delayed, one.delayed),
         needs_you,
         one_sided,
         (rejected, one.rejected),

@@ -49,6 +49,8 @@ def print_answer(console: Console, found: Trace, refusals: Mapping[str, str]) ->
     """How each trade stands and why. refusals: what clients were told of rejected messages, by source."""
     if found.waits is not None:
         _print_wait(console, found.waits)
+    for text in found.set_aside:
+        console.print(text, style="bold red")
     last = {result.trade: result for result in found.results}
     spoke = {said.sender for said in found.messages if said.canonical is not None}
     for row in found.trades:

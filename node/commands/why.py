@@ -101,6 +101,8 @@ def _print(console: Console, one: Why, folder: Path, *, japanese: bool) -> None:
     console.print(Sentence(said(one.title, japanese=japanese), "bold"))
     console.print(Sentence(_sides(one, japanese=japanese), "dim"))
     console.print(Sentence(said(one.reason, japanese=japanese)))
+    if one.delayed is not None:
+        console.print(Sentence(said(one.delayed, japanese=japanese), "red"))
     if one.figures:
         console.print(_figures(one, japanese=japanese))
     console.print(Sentence(_acts(one, japanese=japanese), "green" if one.step else ""))

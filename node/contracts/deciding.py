@@ -7,6 +7,7 @@ step at hand, and needs a fifth less time than for one submission after the othe
 import datetime
 import sqlite3
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from pydantic import ValidationError
@@ -95,6 +96,13 @@ class Deciding:
             for (one, entry, _), decision, own in zip(admitted, decisions, written, strict=True)
         )
         return [fault or next(decided) for fault in faults]
+
+    def admitted(self, opened: Opened) -> Submission | None:
+        """Return the submission in an entry if it counts, without running the contract."""
+        with suppress(Exception):  # `decide` has met it too, and its alarm is raised
+            read = self._read(opened)
+            return read.submission if read is not None and self._fault(opened, read) is None else None
+        return None
 
     def _read(self, opened: Opened) -> ReadSubmission | None:
         try:

@@ -4,22 +4,33 @@ Everything else goes on: blocks are archived and checked, acts taken, secrets le
 what others attest, this node takes notice at once and compares it when it has decided itself. A day that an
 institution has destroyed stays until what waits before it is decided, so that all nodes forget it at the same
 place. Nothing after the first that waits is decided, as each decision rests on those before it.
+
+A relationship whose matching has raised an exception is held in the same way, while all others go on. A day
+that one of its institutions destroys meanwhile waits behind it, and so does all that follows of that
+institution. Holds are kept in memory alone: a new start tries all that waits, in order.
 """
 
 import datetime
+import json
 import sqlite3
 from collections.abc import Collection, Iterator
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from node.contracts.versions import Contract, Versions
 from node.network.act_votes import ActivateContract
 from node.network.act_words import short_contract
 from node.register.contract_history import ContractHistory
 from node.register.proposals import Proposals
+from node.sealing.sealing import DaySecret
 from node.store.alarms import clear_alarm, raise_alarm
+from node.store.set_aside import WorkKind, list_failed, remove
 from node.store.store import each
 
 MISSING, STOPPED = "contract/missing", "contract/stopped"
+
+_NOT_HELD = """
+    SELECT * FROM deferred WHERE position NOT IN (SELECT value FROM json_each(?)) ORDER BY position LIMIT ?
+"""
 
 
 class DeferredEntry(NamedTuple):
@@ -42,12 +53,15 @@ class Deferral:
         self._history = history
         self.versions = versions
         self._count = 0
-        self._told: tuple[str | None, bool] | None = None
+        self._held_positions = set[int]()
+        self._held_relationships = set[tuple[str, str]]()
+        self._held_institutions = set[str]()
+        self._told: tuple[str | None, str | None] | None = None
 
     @property
     def is_waiting(self) -> bool:
-        """Whether anything waits."""
-        return self._count > 0
+        """Whether all relationships wait."""
+        return self._count > len(self._held_positions)
 
     @property
     def chosen(self) -> str | None:
@@ -57,6 +71,35 @@ class Deferral:
     def learn_stored(self, connection: sqlite3.Connection) -> None:
         """Take up where the store is."""
         (self._count,) = connection.execute("SELECT COUNT(*) FROM deferred").fetchone()
+        self.release(connection)
+
+    def is_held(self, broker: str, investor: str) -> bool:
+        """Return whether a relationship waits because of an exception."""
+        held = self._held_institutions
+        return (broker, investor) in self._held_relationships or broker in held or investor in held
+
+    def hold(self, connection: sqlite3.Connection, position: int, secret: DaySecret, *, late: bool) -> None:
+        """Have a submission wait until `release`, and all later ones of its relationship."""
+        self.defer(connection, position, secret.key_id, late=late)
+        self._held_positions.add(position)
+        self._held_relationships.add((secret.broker, secret.investor))
+
+    def hold_shred(self, connection: sqlite3.Connection, position: int, lei: str, day: datetime.date) -> bool:
+        """Have the destruction of a day wait if it must follow what is held; return whether it does."""
+        if not self._held_institutions and not any(lei in sides for sides in self._held_relationships):
+            return False
+        self.defer_shred(connection, position, lei, day)
+        self._held_positions.add(position)
+        self._held_institutions.add(lei)
+        return True
+
+    def release(self, connection: sqlite3.Connection) -> None:
+        """End all holds: `ready` gives what they kept."""
+        for held in (self._held_positions, self._held_relationships, self._held_institutions):
+            held.clear()
+        for failed in list_failed(connection):
+            if failed.item.kind is WorkKind.MATCHING:
+                remove(connection, failed.item)
 
     def contract(self, position: int) -> Contract | None:
         """What judges the entry at a position now; None where it has to wait."""
@@ -74,8 +117,7 @@ class Deferral:
 
     def ready(self, connection: sqlite3.Connection, count: int) -> Iterator[tuple[DeferredEntry, Contract]]:
         """What need not wait any more, in order, up to so many; each is given once."""
-        rows = each(connection, "SELECT * FROM deferred ORDER BY position LIMIT ?", count)
-        for position, key_id, late, institution, day in rows:
+        for position, key_id, late, institution, day in self._not_held(connection, count):
             contract = self.versions.at(position)
             if contract is None:
                 return
@@ -87,8 +129,10 @@ class Deferral:
     def watch(self, connection: sqlite3.Connection, size: int) -> None:
         """Raise an alarm, once, where the next entry could not be decided; clear it where it could."""
         chosen = self._history.at(size)
-        lacking = chosen.contract is not None and self.versions.at(size) is None
-        found = (chosen.contract, lacking or self.is_waiting)
+        first = [row[0] for row in self._not_held(connection, 1)] if self.is_waiting else []
+        lacking = (self._history.at(at) for at in (size, *first) if self.versions.at(at) is None)
+        missing = next((one for one in lacking if one.contract is not None), None)
+        found = (chosen.contract, missing.contract if missing is not None else None)
         if found == self._told:
             return
         self._told = found
@@ -96,12 +140,13 @@ class Deferral:
             raise_alarm(connection, STOPPED, stopped_text(chosen.since))
         else:
             clear_alarm(connection, STOPPED)
-        first = _first(connection)
-        missing = chosen if lacking else self._history.at(first) if first is not None else None
         if missing is not None and missing.contract is not None:
             raise_alarm(connection, MISSING, missing_text(missing.contract, missing.since))
         else:
             clear_alarm(connection, MISSING)
+
+    def _not_held(self, connection: sqlite3.Connection, count: int) -> list[Any]:
+        return each(connection, _NOT_HELD, json.dumps(list(self._held_positions)), count)
 
     def _keep(self, connection: sqlite3.Connection, one: DeferredEntry) -> None:
         day = one.day.isoformat() if one.day is not None else None
@@ -164,8 +209,3 @@ def stopped_text(since: int) -> str:
         f"the members have stopped all matching: no node decides anything from entry {since} on, until they "
         "activate a matching version. See `yakujo decisions`"
     )
-
-
-def _first(connection: sqlite3.Connection) -> int | None:
-    (found,) = connection.execute("SELECT MIN(position) FROM deferred").fetchone()
-    return int(found) if found is not None else None

@@ -17,7 +17,7 @@ from pathlib import Path
 
 from node.contracts.identity import PACKAGE, all_sources
 
-JUDGED = "9f2710bed70c9b37fb0e508bef225f86acd22924cf1a6b76dd880b479599d146"
+JUDGED = "ffbe437c77a64de6b7f5233294eee9ca64dd8aacd3b44b5fffc671960bcffdb2"
 """The digest of the pure layer's sources that the tests have judged: it changes with each of them."""
 
 # All that the pure layer may import beside itself: no clock, chance, socket, thread, file or environment.

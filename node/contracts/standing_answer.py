@@ -6,6 +6,7 @@ The contract does nothing twice and says so. To a client that would read as the 
 
 import json
 import sqlite3
+from functools import partial
 from typing import Any
 
 from canonical.answer import Answer, AnswerStatus, Finality, answers
@@ -20,7 +21,9 @@ from canonical.submission import SUBMISSION
 from node.contracts.in_force import in_force_of, in_its_place
 from node.contracts.open_change import with_open_change
 from node.outbound.after_consent import CONSENTS
+from node.outbound.explanations import explainable
 from node.outbound.open_funds import with_open_funds
+from node.store.internal_errors import raise_error_alarm
 from node.store.store import each
 
 _TOLD = """
@@ -130,7 +133,8 @@ def _last_told(
 ) -> Answer | None:
     """The last answer to a message that was released."""
     for text, finality, *_ in each(connection, _TOLD, _trade(view, record.half), record.source.raw):
-        told = with_open_change(view, OUTCOME.validate_json(text))
+        outcome = explainable(OUTCOME.validate_json(text), partial(raise_error_alarm, connection))
+        told = with_open_change(view, outcome)
         for answer in answers(told, record.source.author, network=network):
             if _same(record.source) in map(_same, answer.to):
                 return with_open_funds(connection, with_finality(answer, Finality(finality)), network, view)

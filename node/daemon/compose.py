@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import deque
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping
 from contextlib import AsyncExitStack, suppress
 from datetime import date
 from functools import partial
@@ -67,6 +67,7 @@ from node.setup.settings import NodeSettings
 from node.shadow.intake import Intake
 from node.store.disk_room import waiting_for_room
 from node.store.file import StoreFullError
+from node.store.internal_errors import collect_reports, keep_running
 from node.store.store import STORE_FILE, Store
 from node.trade_index.keeping import forget_destroyed
 
@@ -82,7 +83,7 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
     ring = KeyRing.load(settings.keys_folder, protection(settings))
     check_member(settings, network, ring.keys)
     check_contracts()
-    sampler = Sampler(settings)
+    sampler, zone = Sampler(settings), network.time_zone
     metrics, collector = metrics_server(settings, sampler), collector_of(settings)
     settings.data_folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     with alone(settings.data_folder), rare_collections():
@@ -96,8 +97,8 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
                 group.create_task(found.guard.run(), name="guard")
                 group.create_task(feed_watchdog(lambda: _written(store)), name="watchdog of systemd")
                 group.create_task(serve_metrics(metrics), name="metrics")
-                group.create_task(send_metrics(collector, sampler), name="telemetry")
-                group.create_task(tell_people(settings, network.time_zone, sampler), name="notices")
+                _keep_running(group, settings, "telemetry", partial(send_metrics, collector, sampler))
+                _keep_running(group, settings, "notices", partial(tell_people, settings, zone, sampler))
                 page, in_effect = PageChild(settings, network), deque([settings], maxlen=1)
                 _keep_page(group, page, lambda: in_effect[0], store)
 
@@ -129,6 +130,12 @@ async def _begun(store: Store, settings: NodeSettings, network: Network) -> bool
     await store.write(lambda connection: note_exposed(connection, settings.clients))
     await store.write(lambda connection: check_network(connection, network))
     return (await store.write(head)).sequence == 0
+
+
+def _keep_running(
+    group: asyncio.TaskGroup, settings: NodeSettings, name: str, task: Callable[[], Awaitable[None]]
+) -> None:
+    group.create_task(keep_running(settings.data_folder, name, task), name=name)
 
 
 def _keep_page(
@@ -186,7 +193,7 @@ async def serve(
     publisher = Publisher(_flights(settings, handlers, ring, today, pace), replica, store, ledger, to_publish)
     outbound = Outbound(links_by_client(clients, links), clients, store, to_deliver)
     serving = Serving(clients, links, _doors(links, api, others), deliveries, inbound, outbound, store)
-    operating = operating_on(settings, serving, register, ring, changed, taken_over)
+    operating = operating_on(settings, serving, handlers, ring, changed, taken_over, replica=replica)
     tasks: tuple[Named, ...] = (
         *_applying(replica, workers),
         *_start(settings.sp, clients, first, ready),
@@ -264,6 +271,7 @@ def _duties(  # noqa: PLR0917 - what `serve` has made
         queued=queued,
         caught_up=replica.caught_up,
         pace=pace,
+        supervise=partial(keep_running, settings.data_folder),
         forget=partial(forget_destroyed, settings, handlers.register.genesis),
     )
 
@@ -356,10 +364,14 @@ def _watches(
         return serving.within(settings)
 
     watch = Watch(current, handlers, store, ledger, now=pace.now, seconds=pace.clock)
+    restarted = {
+        "alarms": partial(watch.run, replica.caught_up, pace.watch),
+        "membership": partial(watch_membership, current, register, ring, store, replica.caught_up),
+        "link alarms": partial(watch_links, serving.links, store),
+    }
     return (
-        ("alarms", watch.run(replica.caught_up, pace.watch)),
-        ("membership", watch_membership(current, register, ring, store, replica.caught_up)),
-        ("link alarms", watch_links(serving.links, store)),
+        *((name, keep_running(settings.data_folder, name, task)) for name, task in restarted.items()),
+        ("error reports", collect_reports(settings.data_folder, store)),
         ("divergence", Divergence(settings.sp, store, ledger).run()),
         ("scrub", scrub_nightly(settings, register.genesis, store)),
         ("old days", seal_nightly(settings, register.genesis.time_zone, store)),

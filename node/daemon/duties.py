@@ -7,9 +7,10 @@ import asyncio
 import datetime
 import sqlite3
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from functools import partial
+from typing import Any
 
 import structlog
 
@@ -53,7 +54,8 @@ class Pace:
 class Duties:
     """Begin once the node has caught up. today: the business day, now. queued: set for what is to publish.
 
-    forget: has files beside the store forget a destroyed day.
+    forget: has files beside the store forget a destroyed day. supervise: runs a named task, and restarts it
+    after a bug.
     """
 
     def __init__(
@@ -68,6 +70,7 @@ class Duties:
         caught_up: asyncio.Event,
         pace: Pace | None = None,
         forget: Callable[[], None] = lambda: None,
+        supervise: Callable[[str, Callable[[], Awaitable[None]]], Coroutine[Any, Any, None]],
     ) -> None:
         self._sp = sp
         self._handlers = handlers
@@ -78,6 +81,7 @@ class Duties:
         self._caught_up = caught_up
         self._pace = pace or Pace()
         self._forget = forget
+        self._supervise = supervise
         self._reminders = Reminders(sp, handlers, self._pace.now)
         self._waiting_since: dict[int, float] = {}
         self._announced_until: dict[bytes, datetime.date] = {}
@@ -90,10 +94,13 @@ class Duties:
             group.create_task(self._sign_checkpoints(), name="checkpoints")
             group.create_task(self._announce_keys(), name="keys of coming days")
             group.create_task(self._announce_contracts(), name="installed contracts")
-            group.create_task(self._end_waits(), name="provisional results")
             group.create_task(self._destroy_keys(), name="destroyed days")
-            group.create_task(self._remind(), name="deadlines")
-            group.create_task(self._follow_custodians(), name="custodians")
+            for name, task in (
+                ("provisional results", self._end_waits),
+                ("deadlines", self._remind),
+                ("custodians", self._follow_custodians),
+            ):
+                group.create_task(self._supervise(name, task), name=name)
 
     async def _sign_checkpoints(self) -> None:
         members = [member.sp for member in self._handlers.register.genesis.members]

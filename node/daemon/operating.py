@@ -14,13 +14,16 @@ from pydantic import BaseModel, ConfigDict
 
 from adapters.errors import YakujoError
 from adapters.link import CommandFailedError, SessionLink
+from node.base.named_tasks import run_together
 from node.base.requests import answer_all, ask, tell
 from node.daemon.reloading import Outcome, Reloading
+from node.daemon.retrying import Retrying
 from node.inbound.client_changes import Serving
 from node.inspection.heartbeat import OperatorAction
 from node.keys.keyring import KeyRing
 from node.outbound.sending import queue_again
-from node.register.register import Register
+from node.replica.application import Handlers
+from node.replica.replica import Replica
 from node.setup.data_folder import is_running
 from node.setup.settings import NodeSettings
 from node.store.sealed_days import SealedDayError
@@ -29,6 +32,8 @@ from node.store.store import Store
 READ_AGAIN = "reload"
 WOULD_READ = "what a reload would do"
 DELIVER_AGAIN = "deliver again"
+RETRY = "retry"
+DISMISS = "dismiss"
 KEPT = 20
 
 
@@ -37,7 +42,7 @@ class NotOperatedError(YakujoError):
 
 
 class Order(BaseModel):
-    """word: "reload", "what a reload would do", "deliver again", or what a link does with a client's session.
+    """word: one of the constants above, or what a link does with a client's session.
 
     number: for those that need one; of deliveries the time since when, in microseconds since 1970.
     """
@@ -62,14 +67,17 @@ def operate(settings: NodeSettings, order: Order) -> Outcome:
 def operating_on(
     settings: NodeSettings,
     serving: Serving,
-    register: Register,
+    handlers: Handlers,
     ring: KeyRing,
     changed: asyncio.Event,
     taken_over: Callable[[NodeSettings], None],
+    *,
+    replica: Replica,
 ) -> "Operating":
     """Who does it in the node. changed: set when deliveries have grown. taken_over: see Reloading."""
-    reloading = Reloading(settings, serving, register, ring, taken_over)
-    return Operating(settings, reloading, serving, Redelivery(serving.store, changed))
+    reloading = Reloading(settings, serving, handlers.register, ring, taken_over)
+    retrying = Retrying(serving, handlers, replica, changed)
+    return Operating(settings, reloading, serving, Redelivery(serving.store, changed), retrying)
 
 
 def read_again(settings: NodeSettings) -> None:
@@ -85,18 +93,25 @@ class Operating:
     """
 
     def __init__(
-        self, settings: NodeSettings, reloading: Reloading, serving: Serving, redelivery: "Redelivery"
+        self,
+        settings: NodeSettings,
+        reloading: Reloading,
+        serving: Serving,
+        redelivery: "Redelivery",
+        retrying: Retrying,
     ) -> None:
         self.last: deque[OperatorAction] = deque(maxlen=KEPT)
         self._folder = settings.data_folder
         self._reloading = reloading
         self._serving = serving
         self._redelivery = redelivery
+        self._retrying = retrying
 
     async def run(self) -> None:
-        """Do what is asked until cancelled."""
+        """Retry what is set aside, and do what is asked until cancelled."""
         await self._reloading.begin()
-        await answer_all(self._folder, self._answer)
+        orders = answer_all(self._folder, self._answer)
+        await run_together((("orders", orders), ("retries", self._retrying.run_once())))
 
     async def _answer(self, question: bytes) -> bytes:
         order = Order.model_validate_json(question)
@@ -106,6 +121,10 @@ class Operating:
             outcome = await self._reloading.reload()
         elif order.word == DELIVER_AGAIN:
             outcome = await self._deliver_again(order)
+        elif order.word == RETRY:
+            outcome = await self._retrying.retry_all()
+        elif order.word == DISMISS:
+            outcome = await self._retrying.dismiss(order.reference)
         else:
             outcome = await self._order(order)
         for text in (*outcome.done, *(f"not done, {text}" for text in outcome.refused)):

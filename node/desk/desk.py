@@ -10,9 +10,6 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-import structlog
-
-from adapters.crash_report import place_of
 from adapters.link import Receive
 from node.desk import acting, approving, noting, sheets, standing_details
 from node.desk.topic import Answer, Asked, Told, Tools, Topic
@@ -20,6 +17,7 @@ from node.network.network_file import Network
 from node.people.person import Person
 from node.people.roster import Roster
 from node.setup.settings import NodeSettings
+from node.store.internal_errors import report_error
 from node.store.store import Store
 
 TOPICS: Final[Mapping[str, Topic]] = {
@@ -34,15 +32,13 @@ TOPICS: Final[Mapping[str, Topic]] = {
 }
 
 
-log = structlog.get_logger(__name__)
-
-
 async def _resume(tools: Tools) -> None:
     """Have go out what was approved before the node ended."""
     try:
         await approving.resume(tools)
     except Exception as error:  # noqa: BLE001 - whatever it is, the node goes on
-        log.error("what was approved has not gone out", error=type(error).__name__, where=place_of(error))  # noqa: TRY400 - its text may quote the store
+        consequence = "It is sent at the next start of the node"
+        report_error(tools.settings.data_folder, "sending what was approved", consequence, error)
 
 
 class Desk:

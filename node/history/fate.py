@@ -125,7 +125,10 @@ def note(
     connection.execute(
         "INSERT INTO submission (source, client, mapping, echo, raw, fate, reference)"
         " VALUES (?, ?, ?, ?, ?, ?, ?)"
-        " ON CONFLICT (source, client) DO UPDATE SET fate = excluded.fate WHERE excluded.fate = 'under way'",
+        " ON CONFLICT (source, client) DO UPDATE SET fate = excluded.fate,"
+        # A message that was rejected unread has neither.
+        " mapping = IIF(fate = 'answered', excluded.mapping, mapping),"
+        " echo = IIF(fate = 'answered', excluded.echo, echo) WHERE excluded.fate = 'under way'",
         (source, client, mapping, json.dumps(echo), raw, fate, reference),
     )
 

@@ -101,7 +101,7 @@ def _settings_of(kind: str, clients: Clients) -> dict[str, LinkSettings]:
     return {name: link for name, link in links.items() if link.kind == kind}
 
 
-_TABLES = ("raw", "part", "submission", "delivery", "unwritten", "refused")
+_TABLES = ("raw", "part", "submission", "delivery", "unwritten", "refused", "set_aside")
 _WHOSE = "client/"
 
 log = structlog.get_logger(__name__)

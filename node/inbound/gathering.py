@@ -12,6 +12,7 @@ one file is answered as one message once it is whole.
 import sqlite3
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import chain
 
 from adapters.mapping.mapping import Read
 from adapters.mapping.parts import blamed, own_problems, own_reference
@@ -166,8 +167,8 @@ class Gathering:
 
     def overdue(
         self, connection: sqlite3.Connection, clients: Mapping[str, Client], now: int
-    ) -> Iterator[tuple[Client, PartOutcome]]:
-        """What follows from waiting. now: in microseconds since 1970."""
+    ) -> Iterator[tuple[Client, Iterator[PartOutcome]]]:
+        """What follows from waiting, for each trade as it is asked for. now: in microseconds since 1970."""
         waiting = waiting_since(connection)
         self._seen = {key: since for key, since in self._seen.items() if (key[0], since) in waiting}
         for group, since in waiting:
@@ -175,14 +176,14 @@ class Gathering:
             if client is None:
                 continue
             if self._is_due((group, False), since, seconds, HEAD_SECONDS):
-                for taken in (
-                    *self._repeated_trade(connection, client, group),
-                    *self._trade_of_what_is_there(connection, client, group),
-                ):
-                    yield client, taken
+                steps = (self._repeated_trade, self._trade_of_what_is_there)
+                yield client, chain.from_iterable([step(connection, client, group) for step in steps])
             if self._is_due((group, True), since, seconds, client.settings.missing_after_seconds):
-                for taken in self._reminder(connection, client, group):
-                    yield client, taken
+                yield client, self._reminder(connection, client, group)
+
+    def look_anew(self) -> None:
+        """Have `overdue` look once more at all that waits."""
+        self._seen = {}
 
     def take_back(
         self,

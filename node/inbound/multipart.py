@@ -240,6 +240,12 @@ def drop(connection: sqlite3.Connection, group: Group, numbers: Collection[int])
     )
 
 
+def drop_arrival(connection: sqlite3.Connection, raw: int, items: Collection[int]) -> None:
+    """Hold these messages of an arrival no longer."""
+    query = "DELETE FROM part WHERE raw = ? AND item IN (SELECT value FROM json_each(?))"
+    connection.execute(query, (raw, json.dumps(list(items))))
+
+
 def release(connection: sqlite3.Connection, state: str) -> None:
     """Give `state` to the raw messages of which nothing is held any more."""
     connection.execute(

@@ -18,6 +18,7 @@ from node.clients.client import Client
 from node.history.parts import parts_of
 from node.inspection.trace_parts import Delivered, PassedOverField, Said
 from node.inspection.view import View
+from node.outbound.explanations import explainable
 from node.store.store import each
 
 
@@ -68,7 +69,7 @@ def _lost(view: View, client: _Losing, delivery: Delivered) -> tuple[PassedOverF
     query = "SELECT outcome, source FROM delivery WHERE id = ?"
     outcome, source = view.connection.execute(query, (delivery.id,)).fetchone()
     for (text,) in each(view.connection, "SELECT outcome FROM outcome WHERE id = ?", outcome):
-        told, role = OUTCOME.validate_json(text), client.institution.role
+        told, role = explainable(OUTCOME.validate_json(text), view.report_error), client.institution.role
         parts = parts_of(view.connection, told, role) if isinstance(told, Result) else {}
         for answer in answers(told, role, parts):
             if delivery.id.startswith(f"{answer.id}-"):

@@ -12,6 +12,7 @@ from canonical.difference_words import explained
 from canonical.result import OUTCOME, BlockState, Difference, FundState, Result, Status, TradeStatus
 from node.contracts.results import FINAL, PROVISIONAL
 from node.inspection.view import View
+from node.outbound.explanations import explainable
 from node.store.store import each
 
 NOTHING = Trade(status=TradeStatus.UNMATCHED, block=BlockState(status=Status.UNMATCHED), funds={})
@@ -100,7 +101,7 @@ def released(view: View, trade: str) -> Released:
         assert isinstance(result, Result)
         found.awaited = finality not in (FINAL, PROVISIONAL)
         if not found.awaited:
-            found.add(result, finality)
+            found.add(explainable(result, view.report_error), finality)
     known = view.record(trade_key(trade), Trade)
     found.keep(known)
     if not rows and known is not None and known.status is TradeStatus.MATCH_AGREED:

@@ -126,6 +126,7 @@ class Trace(PrintedModel):
     without a counterpart, the one that was probably meant. people: what they have done and said on the page.
     settling: the instructions of agreed trades.
     utis: by trade with both sides, the unique trade identifier of each fund, by account.
+    set_aside: the work about it that an error has set aside, in words.
     """
 
     asked: str
@@ -137,6 +138,7 @@ class Trace(PrintedModel):
     partners: dict[str, Partner] = Field(default_factory=dict)
     settling: tuple[SettlingFund, ...] = ()
     utis: dict[str, dict[str, str]] = Field(default_factory=dict)
+    set_aside: tuple[str, ...] = ()
 
 
 def readable(raw: bytes) -> str:

@@ -8,7 +8,7 @@ A trace is asked for by a client's reference, a trade's id, the digest of raw by
 
 import re
 from bisect import bisect_right
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Any
 
 from adapters.errors import YakujoError
@@ -30,11 +30,13 @@ from node.inspection.trace_parts import Arrived, Delivered, LedgerPlace, Said, S
 from node.inspection.trades import partner_of, trade_row, trades_of, trades_where
 from node.inspection.view import View
 from node.ledger.block import archived_block
+from node.outbound.explanations import explainable
 from node.outbound.silent_backups import HELD_BACK
 from node.register.ledger_time import moment
 from node.register.stored import corrections_of
 from node.replica.replica import head
 from node.settlement.shown import settling
+from node.store.set_aside import WorkItem, WorkKind, list_failed
 from node.store.store import each
 
 FOUND_BY_TEXT_MAX = 20
@@ -61,7 +63,10 @@ def trace(view: View, asked: str) -> Trace:
         sources |= dict.fromkeys(_sources_of(view, name))
     waits = contract_wait(view.connection, view.register.contracts, head(view.connection).size)
     sources |= dict.fromkeys([*_on_its_way(view, asked), *_never_ordered(view, asked)])
-    if waits is not None:
+    failed = [one.item for one in list_failed(view.connection)]
+    held = [item for item in failed if item.kind is WorkKind.MATCHING]
+    sources |= dict.fromkeys(item.source for item in held if asked == f"position:{item.position}")
+    if waits is not None or held:
         sources |= dict.fromkeys(_undecided(view, asked))
     words = (asked, *(r for row in rows for r in (*row.broker_references, *row.investor_references)))
     messages = sorted((m for s in sources for m in _messages(view, s, words)), key=_when)
@@ -72,8 +77,9 @@ def trace(view: View, asked: str) -> Trace:
             "delivery"
         )
         undecided = f". {_not_yet(waits)}: this node cannot search those yet" if waits else ""
+        undecided += "".join(f". An error has set aside {item.subject}" for item in held)
         raise NotFoundError(f"{text}{undecided}{_not_read_yet(view)}")
-    results = [result for name in names for result in _results(view, name)]
+    results = [explainable(result, view.report_error) for name in names for result in _results(view, name)]
     return Trace(
         asked=asked,
         trades=tuple(rows),
@@ -84,7 +90,21 @@ def trace(view: View, asked: str) -> Trace:
         partners={row.trade: found for row in rows if (found := partner_of(view, row.trade)) is not None},
         settling=tuple(one for row in rows for one in _settling(view, row.trade)),
         utis=_utis(view, results),
+        set_aside=tuple(_set_aside(view, failed, names, messages)),
     )
+
+
+def _set_aside(
+    view: View, failed: Iterable[WorkItem], trades: Collection[str], messages: Sequence[Said]
+) -> Iterator[str]:
+    """Describe the work about some trades and messages that waits for a retry."""
+    sources = {said.source for said in messages}
+    senders = {said.sender for said in messages if said.place is None and not said.deliveries}
+    for item in failed:
+        holds = item.kind is WorkKind.MATCHING and senders & set(map(view.name_of, item.institution.split()))
+        if holds or item.trade in trades or item.source in sources:
+            state = "on hold" if item.kind in (WorkKind.MATCHING, WorkKind.MESSAGE) else "undelivered"
+            yield f"{state}: {item.subject} has failed, and waits for `yakujo retry` ({item.id})"
 
 
 def _settling(view: View, trade: str) -> Iterator[SettlingFund]:

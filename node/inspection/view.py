@@ -21,6 +21,7 @@ from node.register.register import Register
 from node.register.stored import stored_register
 from node.setup.settings import NodeSettings
 from node.store.connections import failure_of
+from node.store.internal_errors import report_error
 from node.store.store import STORE_FILE, read_store
 
 Record = TypeVar("Record", bound=Canonical)
@@ -48,6 +49,10 @@ class View:
         """A record of any kind, as contracts see it."""
         row = self.connection.execute("SELECT class, value FROM state WHERE key = ?", (key,)).fetchone()
         return RECORDS[row[0]].model_validate_json(row[1]) if row else None
+
+    def report_error(self, subject: str, consequence: str, error: Exception) -> None:
+        """Have the node raise an alarm for a bug that was met while reading its store."""
+        report_error(self.settings.data_folder, subject, consequence, error)
 
     def name_of(self, lei: str | None) -> str:
         """What an institution is called."""

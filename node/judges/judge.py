@@ -29,6 +29,7 @@ from node.register.stored import learn_acts
 from node.sealing.sealing import DaySecret, SealingError, open_sealed
 from node.settlement.instructing import Instructing
 from node.setup.settings import NodeSettings
+from node.store.internal_errors import describe_error
 from node.store.store import STORE_FILE
 
 log = structlog.get_logger(__name__)
@@ -79,7 +80,9 @@ class Judge:
                 rows = self._rows(lot.entries, written)
                 before = len(written)
                 self._submissions.finish(self._connection)
-            except LeftToWriterError:
+            except Exception as error:  # noqa: BLE001 - the writer meets it too, and raises the alarm
+                if not isinstance(error, LeftToWriterError):
+                    log.warning("a judge leaves a batch to the writer", error=describe_error(error))
                 self._records.forget()
                 return None
             self._before = (lot.upto, written)

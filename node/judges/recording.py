@@ -27,7 +27,7 @@ Statement: TypeAlias = tuple[str, tuple[Any, ...]]
 
 _READ_AGAIN: Final = ("said", "reference", "outcome", "state", "decided", "attested", "instruction")
 """Tables of which an entry may need what one before it has written."""
-_WRITTEN_ALONE: Final = ("delivery", "refused", "unwritten", "alarm")
+_WRITTEN_ALONE: Final = ("delivery", "refused", "alarm")
 _FIRST_STAYS: Final = {"attested": ("position", "sp"), "outcome": ("id",)}
 """Where the store may have such a row already, by the first of its values: ON CONFLICT DO NOTHING."""
 _SELDOM_READ: Final = ("said", "reference", "outcome", "state", "decided", "attested")

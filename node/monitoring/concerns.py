@@ -11,6 +11,7 @@ from node.inspection.status import UNDELIVERED_SECONDS_MAX, Alarm, NodeStatus
 
 KINDS = (
     "unmatched",
+    "internal error",
     "client silent",
     "custodian silent",
     "custodian answer",

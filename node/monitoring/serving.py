@@ -2,6 +2,7 @@
 
 import asyncio
 import sqlite3
+from functools import partial
 from http import HTTPStatus
 
 import structlog
@@ -14,6 +15,7 @@ from adapters.links.http.server import HttpServer, Listening
 from node.monitoring.metrics import CONTENT_TYPE, exposition
 from node.monitoring.sampling import Sampler
 from node.setup.settings import NodeSettings, SettingsError
+from node.store.internal_errors import report_request_error
 
 AGAIN_SECONDS = 10.0
 
@@ -36,7 +38,8 @@ def metrics_server(settings: NodeSettings, sampler: Sampler) -> HttpServer | Non
     try:
         listening = Listening(wanted.host, wanted.port, wanted.certificate_file, wanted.key_file)
         route = Route("GET", "/metrics", answer, is_open=True)
-        return HttpServer(listening, Access(()), (route,), HttpLimits())
+        on_error = partial(report_request_error, settings.data_folder)
+        return HttpServer(listening, Access(()), (route,), HttpLimits(), on_error=on_error)
     except ValueError as error:
         raise SettingsError(f"[metrics]: {error}") from error
 

@@ -2,6 +2,8 @@
 
 deliveries        which client is due which answer or copy
 due               one of them, written and queued
+retryable         replies and copies, with what a retry needs
+explanations      a result without its diagnosis, where the wording fails
 own_fields        a rejection named by the fields of the client's own message
 earlier_messages  what it says by earlier ones: what differs, the desk it goes to, the funds of an ended trade
 silent_backups    what a backup keeps to itself while its institution speaks elsewhere

@@ -4,7 +4,7 @@ import datetime
 import json
 import sqlite3
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from functools import partial
 from typing import TypeAlias
 
@@ -37,10 +37,16 @@ from node.outbound.open_funds import tells_funds_together, with_open_funds
 from node.outbound.own_fields import at_own_fields
 from node.outbound.silent_backups import hold_back, let_go, spoke_through
 from node.outbound.third_party import answer_to_own, copy_for_third_party
+from node.store.set_aside import WorkItem, savepoint, set_aside
 from node.store.store import each
 
 Recorded: TypeAlias = Callable[[sqlite3.Connection, str], Canonical | None]
 """What the matching has recorded under a key, in the store or not yet."""
+
+_SPOKE_LATER = """
+    SELECT 1 FROM spoke WHERE institution = ?1 AND since > ?2
+    UNION ALL SELECT 1 FROM said WHERE position > ?2 AND sender = ?1 LIMIT 1
+"""
 
 
 class Deliveries:
@@ -61,6 +67,7 @@ class Deliveries:
         self._by_institution: dict[str, list[Client]] = {}
         self._removed: dict[str, Client] = {}
         self._gathered: list[Due] | None = None
+        self._work: Callable[[], WorkItem] | None = None
         self.serve(clients)
 
     def serve(self, clients: Mapping[str, Client]) -> None:
@@ -83,6 +90,37 @@ class Deliveries:
             yield self._gathered
         finally:
             self._gathered = None
+
+    def attempt(
+        self, connection: sqlite3.Connection, work: Callable[[], WorkItem], queue: Callable[[], object]
+    ) -> None:
+        """Call `queue`, and set `work` aside if that or any of its deliveries fails.
+
+        Another attempt queues only those that are missing.
+        """
+        outer, self._work = self._work, work
+        try:
+            queue()
+        except Exception as error:  # noqa: BLE001 - it is set aside with an alarm
+            set_aside(connection, work(), error)
+        finally:
+            self._work = outer
+
+    def attempt_whole(
+        self, connection: sqlite3.Connection, work: Callable[[], WorkItem], queue: Callable[[], object]
+    ) -> bool:
+        """As `attempt`, but roll back what `queue` has written if anything fails; return if it is done."""
+        outer, self._work = self._work, None
+        try:
+            # A judge's rows count only if nothing in its whole batch fails.
+            with savepoint(connection) if self._gathered is None else nullcontext():
+                queue()
+        except Exception as error:  # noqa: BLE001 - it is set aside with an alarm
+            set_aside(connection, work(), error)
+            return False
+        finally:
+            self._work = outer
+        return True
 
     def serves(self, lei: str) -> bool:
         """Whether a client here speaks for this institution."""
@@ -122,6 +160,8 @@ class Deliveries:
         before = spoke_through(connection, lei)
         if before == sp:
             return False
+        if before is not None and each(connection, _SPOKE_LATER, lei, position):
+            return False  # the message has waited in a relationship that was set aside
         connection.execute("INSERT OR REPLACE INTO spoke VALUES (?, ?, ?)", (lei, sp, position))
         backups = self._backups(lei)
         if before is None and sp != self._sp:
@@ -344,7 +384,7 @@ class Deliveries:
         is_silent: bool = False,
     ) -> Due:
         """Queue what `write` gives: see Due."""
-        due = Due(client.name, name, about, write, is_silent, self._is_replaying())
+        due = Due(client.name, name, about, write, is_silent, self._is_replaying(), self._work)
         if self._gathered is None:
             due.queue(connection)
         else:

@@ -5,9 +5,8 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-import structlog
-
 from node.outbound.silent_backups import held_back_at
+from node.store.set_aside import WorkItem, set_aside
 
 ANSWER, REFUSAL, COPY = "result", "refusal", "copy"
 
@@ -15,9 +14,6 @@ _QUEUE = (
     "INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued, delivered)"
     " VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING"
 )
-_UNWRITTEN = "INSERT INTO unwritten VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING"
-
-log = structlog.get_logger(__name__)
 
 
 @dataclass(slots=True)
@@ -27,6 +23,7 @@ class Due:
     write: gives the bytes; it may be called later, so it asks neither the store nor the state.
     is_silent: it is only kept: see node.outbound.silent_backups.
     is_past: the past is read anew, and the client has heard what follows from the ledger.
+    work: describes what is set aside if the bytes cannot be written; None to have `queue` raise.
     """
 
     client: str
@@ -35,30 +32,26 @@ class Due:
     write: Callable[[], list[bytes]]
     is_silent: bool
     is_past: bool
-    _written: list[bytes] | ValueError | None = None
+    work: Callable[[], WorkItem] | None
+    _written: list[bytes] | Exception | None = None
 
     @property
-    def written(self) -> list[bytes] | ValueError:
-        """The bytes; or why the client's format cannot say it."""
+    def written(self) -> list[bytes] | Exception:
+        """The bytes; or why they cannot be written."""
         if self._written is None:
             try:
                 self._written = self.write()
-            except ValueError as error:
+            except Exception as error:  # noqa: BLE001 - `queue` sets it aside
                 self._written = error
         return self._written
 
     def queue(self, connection: sqlite3.Connection) -> None:
-        """Put it into the queue, unless its id is there.
-
-        What the client's format cannot say must neither stop the node, which would meet it again at each
-        start, nor be forgotten: it is kept for a person, and `status` tells of it.
-        """
-        now, written, (kind, outcome, _, source) = time.time_ns() // 1000, self.written, self.about
-        if isinstance(written, ValueError):
-            # The reason may quote the message, so it stays in the store.
-            log.error("an answer cannot be written", client=self.client, id=self.name, kind=kind)
-            row = (f"{self.name}-{self.client}", self.client, kind, source, str(written)[:500], now)
-            connection.execute(_UNWRITTEN, row)
+        """Put it into the queue, unless its id is there. Set it aside if it cannot be written."""
+        now, written, (kind, outcome, _, _) = time.time_ns() // 1000, self.written, self.about
+        if isinstance(written, Exception):
+            if self.work is None:
+                raise written
+            set_aside(connection, self.work(), written)
             return
         told = now if self.is_past and (kind == COPY or outcome) else None
         told = held_back_at(now) if self.is_silent else told

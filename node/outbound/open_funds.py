@@ -6,6 +6,7 @@ of its own. One message about a trade, as FIX has it, would say that accounts di
 
 import sqlite3
 from collections.abc import Iterator
+from functools import partial
 
 from canonical.answer import Answer, AnswerStatus, answers
 from canonical.contracts.matching.v1.lines import account_key
@@ -15,6 +16,8 @@ from canonical.finality import with_finality
 from canonical.result import OUTCOME, FundState, Result, Status
 from node.clients.client import Client
 from node.history.parts import parts_of
+from node.outbound.explanations import explainable
+from node.store.internal_errors import raise_error_alarm
 from node.store.store import each
 
 _TOLD_LAST = """
@@ -46,6 +49,7 @@ def with_open_funds(connection: sqlite3.Connection, answer: Answer, network: str
         return answer
     known = tuple(_still_differing(connection, result, view))
     whole = result.model_copy(update={"funds": (*result.funds, *known)})
+    whole = explainable(whole, partial(raise_error_alarm, connection))
     told = (one for one in answers(whole, first.author, network=network) if one.to[0].raw == first.raw)
     same = next(told, None) if known else None
     return with_finality(same, answer.finality).model_copy(update={"id": answer.id}) if same else answer

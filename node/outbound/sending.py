@@ -23,6 +23,7 @@ from node.clients.client import Client
 from node.history.after_restore import TOLD_AGAIN
 from node.outbound.answer_files import WAITING, Outgoing, collected
 from node.outbound.silent_backups import HELD_BACK
+from node.store.internal_errors import raise_error_alarm, raise_if_fatal
 from node.store.sealed_days import SealedDays
 from node.store.store import Store, each
 
@@ -76,7 +77,12 @@ class Outbound:
         send_lot = link.send_lot if isinstance(link, LotLink) else partial(_one_by_one, link)
         while True:
             self._more[client].clear()
-            batch, again = self._next(client, collects)
+            try:
+                batch, again = self._next(client, collects)
+            except Exception as error:  # noqa: BLE001 - an alarm is raised
+                subject = f"joining the answers to a file of client {client}"
+                await self._raise_alarm(subject, "They go out one by one", error)
+                batch, again = self._next(client, None)
             if not batch:
                 with suppress(TimeoutError):
                     async with asyncio.timeout(again):  # wait_for may lose a cancellation before Python 3.12
@@ -120,13 +126,18 @@ class Outbound:
                 log.info(
                     "client is away, its deliveries wait", client=batch[0].delivery.client, reason=str(error)
                 )
-        except ValueError:  # only a faulty format or mapping causes it; other clients must not suffer
-            stuck = batch[len(sent)].delivery
-            log.error("a delivery cannot be handed over", client=stuck.client, delivery=stuck.id)  # noqa: TRY400 its text may quote the delivery
+        except Exception as error:  # noqa: BLE001 - an alarm is raised; other clients must not suffer
+            stuck = batch[min(len(sent), len(batch) - 1)].delivery
+            subject = f"sending delivery {stuck.id} to client {stuck.client}"
+            await self._raise_alarm(subject, "It is tried again, and that client's later answers wait", error)
         finally:
             if sent:
                 await asyncio.shield(self._store.write(partial(_mark, sent=sent)))
         return len(sent)
+
+    async def _raise_alarm(self, subject: str, consequence: str, error: Exception) -> None:
+        raise_if_fatal(error)
+        await self._store.write(lambda connection: raise_error_alarm(connection, subject, consequence, error))
 
 
 async def _one_by_one(link: Link, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:

@@ -31,6 +31,8 @@ from canonical.submission import SUBMISSION
 from canonical.trade import BlockFigures
 from node.clients.client import Client
 from node.clients.reading_rights import Hearing, rights_of
+from node.outbound.explanations import explainable
+from node.store.internal_errors import raise_error_alarm
 from node.store.store import each
 
 WithFigures = Confirmation | InvestorCalculation
@@ -98,7 +100,7 @@ def answer_to_own(connection: sqlite3.Connection, client: Client, answer: Answer
     rows = each(connection, "SELECT outcome FROM outcome WHERE id = ? AND kind = 'result'", answer.outcome)
     if not rows:
         return answer  # a receipt or a rejection
-    result = OUTCOME.validate_json(rows[0][0])
+    result = explainable(OUTCOME.validate_json(rows[0][0]), partial(raise_error_alarm, connection))
     assert isinstance(result, Result), "as asked for"
     known = result_of_held(connection, hears.funds, result)
     told = answers(known, hears.role, network=network) if known is not None else ()

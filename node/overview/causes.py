@@ -14,6 +14,7 @@ from decimal import Decimal
 from canonical.amounts import FeeKind, plain
 from canonical.message import Role
 from canonical.result import Difference, parting
+from node.outbound.explanations import WITHOUT_EXPLANATION, OnError
 from node.overview import english, japanese
 from node.overview.facts import OpenTrade, Reader
 from node.overview.grouping import Group, Reasoned, alike, group_of, stated_by
@@ -22,6 +23,15 @@ from node.overview.today import Acts, FigurePair, OpenCause, OpenRow, Words
 
 ROWS_MAX = 50
 KEY_CHARACTERS = 12
+
+_UNEXPLAINED = (
+    Words(en="Open; the explanation is unavailable", ja="未了（理由を表示できません）"),
+    Words(
+        en="Your service provider has been told of the error.",
+        ja="エラーはサービスプロバイダーに通知済みです。",
+    ),
+    Words(en="Compare both sides' figures.", ja="双方の内容を確認してください。"),
+)
 
 SilenceOf = Callable[[str], Words | None]
 
@@ -55,8 +65,9 @@ class Causes:
         reader: Reader,
         rows_max: int = ROWS_MAX,
         silence_of: SilenceOf = lambda _: None,
+        on_error: OnError | None = None,
     ) -> tuple[OpenCause, ...]:
-        """The same as `causes`."""
+        """The same as `causes`. on_error: see cause_of."""
         if self._asked != (reader, rows_max):
             self._asked = reader, rows_max
             self._reasons, self._causes, self._last, self._trades = {}, {}, [], []
@@ -66,18 +77,18 @@ class Causes:
         else:
             reasoned = self._last
         if reasoned != self._last:
-            self._causes = dict(self._found(reasoned, reader, rows_max))
+            self._causes = dict(self._found(reasoned, reader, rows_max, on_error))
             self._reasons, self._last = {one[0].id: one for one in reasoned}, reasoned
         found = (_after_silence(cause, group[0][1], silence_of) for group, cause in self._causes.values())
         return tuple(sorted(found, key=_urgency))
 
     def _found(
-        self, reasoned: Iterable[Reasoned], reader: Reader, rows_max: int
+        self, reasoned: Iterable[Reasoned], reader: Reader, rows_max: int, on_error: OnError | None
     ) -> Iterator[tuple[Hashable, tuple[list[Reasoned], OpenCause]]]:
         for key, group in alike(reasoned, reader).items():
             known = self._causes.get(key)
             if known is None or known[0] != group:
-                known = group, _cause(group_of(group, reader), rows_max)
+                known = group, _cause(group_of(group, reader), rows_max, on_error)
             yield key, known
 
     def _reasoned(self, trade: OpenTrade, reader: Reader) -> Reasoned:
@@ -95,12 +106,28 @@ def _urgency(cause: OpenCause) -> tuple[bool, bool, int, bool, Decimal, str]:
     return is_waiting, cause.one_sided, -cause.count, is_shared, worth, cause.key
 
 
-def cause_of(group: Group, rows_max: int = ROWS_MAX, silence_of: SilenceOf = lambda _: None) -> OpenCause:
-    """One cause, in words. silence_of: what is known of when a counterparty, by its LEI, sends its side."""
-    return _after_silence(_cause(group, rows_max), group.reason, silence_of)
+def cause_of(
+    group: Group,
+    rows_max: int = ROWS_MAX,
+    silence_of: SilenceOf = lambda _: None,
+    on_error: OnError | None = None,
+) -> OpenCause:
+    """One cause, in words. silence_of: what is known of when a counterparty, by its LEI, sends its side.
+
+    on_error: raises an alarm if the wording fails; the cause is then shown with its figures alone.
+    """
+    return _after_silence(_cause(group, rows_max, on_error), group.reason, silence_of)
 
 
-def _cause(group: Group, rows_max: int) -> OpenCause:
+def _cause(group: Group, rows_max: int, on_error: OnError | None) -> OpenCause:
+    try:
+        title = Words(en=english.title(group), ja=japanese.title(group))
+        text, step = Words(en=english.text(group), ja=japanese.text(group)), _step(group)
+    except Exception as error:
+        if on_error is None:
+            raise
+        on_error(f"explaining trade {group.trades[0].id}", WITHOUT_EXPLANATION, error)
+        title, text, step = _UNEXPLAINED
     places = _places(group)
     worth = group.worth
     return OpenCause(
@@ -111,9 +138,9 @@ def _cause(group: Group, rows_max: int) -> OpenCause:
         counterparty=group.name,
         counterparty_lei=group.counterparty,
         count=group.count,
-        title=Words(en=english.title(group), ja=japanese.title(group)),
-        text=Words(en=english.text(group), ja=japanese.text(group)),
-        step=_step(group),
+        title=title,
+        text=text,
+        step=step,
         amount=plain(worth) if worth is not None else None,
         currency=group.currency if worth is not None else None,
         rows=tuple(_row(group.reader, *place) for place in places[:rows_max]),

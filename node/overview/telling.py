@@ -16,6 +16,7 @@ from node.inspection.trades import trades_of
 from node.inspection.view import View
 from node.overview import english, japanese
 from node.overview.causes import ROWS_MAX, cause_of, figures_of
+from node.overview.delayed import describe_delay, list_delays
 from node.overview.facts import OTHER, OpenTrade, Reader
 from node.overview.failing import failing
 from node.overview.grouping import correction_of, groups
@@ -57,14 +58,13 @@ def today(
     with index.with_news(view, seconds_max) as filled:
         now = at.astimezone(ZoneInfo(view.network.time_zone)).date()
         asked = day or index.latest_day(institution, now) or now
-        counts = index.counted(institution, asked)
         known, listed = facts or Facts(), index.of_day(institution, asked, only_open=True)
-        trades = known.of(view, institution, listed, at)
+        counts, trades = index.counted(institution, asked), known.of(view, institution, listed, at)
         reader, places = reader_of(view, institution), known.follows(listed, _places)
         clocks = {isin: clock_of(view.register.now, isin, asked) for _, _, isin in places}
         goes_on = asked in {now, *(clock.at(at).date() for clock in clocks.values())}
         silence_of = partial(_silence, known, view, index, institution, asked if goes_on else None)
-        found = known.causes.of(trades, reader, rows_max, silence_of)
+        found = known.causes.of(trades, reader, rows_max, silence_of, view.report_error)
         needing = [cause for cause in found if cause.acts is not Acts.THEY]
         open_ones, needs_you = (sum(cause.count for cause in some) for some in (found, needing))
         every = sum(n for status, n in counts.items() if status not in _GONE) - len(trades) + open_ones
@@ -88,6 +88,7 @@ def today(
             complete_from=filled.complete_from,
             settlement=_settlement(view, index, reader, institution, asked, rows_max),
             rejected=_rejected(known, view, institution, (asked, index.latest_day(institution, now)), trades),
+            delayed=list_delays(view, institution, rows_max),
         )
 
 
@@ -139,7 +140,11 @@ def why(view: View, institution: str, reference: str, at: datetime) -> Why | Non
     trade, reader = one_trade(view, institution, found[0], at), reader_of(view, institution)
     own, theirs = (trade.references[role] for role in (reader.role, OTHER[reader.role]))
     group = next(groups([trade], reader)) if found[0].is_open else None
-    told = cause_of(group) if group is not None else _failing(view, found[0], reader, institution)
+    told = (
+        cause_of(group, on_error=view.report_error)
+        if group is not None
+        else _failing(view, found[0], reader, institution)
+    )
     correction = correction_of(group) if group is not None and group.parted else None
     other, ended = reader.counterparty(trade), (english.ENDED, japanese.ENDED)
     reason = told.title if told is not None else Words(en=ended[0][trade.status], ja=ended[1][trade.status])
@@ -163,6 +168,7 @@ def why(view: View, institution: str, reference: str, at: datetime) -> Why | Non
         theirs=theirs,
         since=trade.since,
         also=tuple(one.id for one in found[1:]),
+        delayed=describe_delay(view, institution, trade.id, other),
     )
 
 

@@ -93,6 +93,8 @@ class Today(PrintedModel):
     belongs to nothing, without rows. None of the numbers counts them.
     rejected: the institution's own messages of the day that were rejected and not sent again, and are about
     no open trade; without rows, and in none of the numbers.
+    delayed: answers, instructions and matching that an error has set aside at the service provider, of any
+    day; in none of the numbers.
     """
 
     institution: str
@@ -113,6 +115,7 @@ class Today(PrintedModel):
     complete_from: date | None = None
     settlement: tuple[OpenCause, ...] = ()
     rejected: tuple[OpenCause, ...] = ()
+    delayed: tuple[OpenCause, ...] = ()
 
 
 class FigurePair(PrintedModel):
@@ -147,6 +150,7 @@ class Why(PrintedModel):
     must. figures: those that differ.
     rows: what the step says, ready to send, where the reader sends files of rows and it can be made safely.
     also: ids of other trades that the same reference belongs to.
+    delayed: what of it is undelivered or on hold at the service provider; None where nothing is.
     """
 
     trade: str
@@ -168,3 +172,4 @@ class Why(PrintedModel):
     theirs: tuple[str, ...]
     since: datetime
     also: tuple[str, ...] = ()
+    delayed: Words | None = None

@@ -14,6 +14,7 @@ from node.desk.topic import Answer, Answered, Asked, Told
 from node.network.network_file import Network
 from node.people.checks import page_faults
 from node.setup.settings import NodeSettings
+from node.store.internal_errors import report_request_error
 
 RESTART_SECONDS_MAX = 10.0
 _PROGRAM: Final = "node.page.serving"
@@ -86,4 +87,5 @@ class PageChild:
             return await self.desk.answer(asked)
         except Exception as error:  # noqa: BLE001 - whatever it is, the node goes on
             log.error("an act on the page failed", error=type(error).__name__, where=place_of(error))  # noqa: TRY400 - its text may quote the store
+            report_request_error(self._settings.data_folder, "an action on the page", error)
             return Answer(Told.LATER)

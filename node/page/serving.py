@@ -34,6 +34,7 @@ from node.page.sources import Sources
 from node.people.roster import roster_of
 from node.people.sign_ins import SignIns, lasting_of
 from node.setup.settings import NodeSettings
+from node.store.internal_errors import report_request_error
 from node.trade_index.keeping import kept_up
 
 AGAIN_SECONDS = 10.0
@@ -62,7 +63,8 @@ async def serve_page(settings: NodeSettings, network: Network, asking: Asking) -
         stack.enter_context(kept_up(settings, network))
         signing_in = SigningIn(page, SignIns(settings.data_folder, lasting_of(page)))
         site = Site(sources, changes, signing_in, asking)
-        server = HttpServer(listening, Access(()), site.routes(), LIMITS, site)
+        on_error = partial(report_request_error, settings.data_folder)
+        server = HttpServer(listening, Access(()), site.routes(), LIMITS, site, on_error=on_error)
         tasks = ("page", _served(server)), ("changes", changes.run()), ("filling", sources.tell_of_filling())
         await run_together(tasks)
 

@@ -8,7 +8,7 @@ from itertools import chain, islice, zip_longest
 
 from node.overview.today import OpenCause
 
-FIRST = {"need_you": 10, "one_sided": 6, "rejected": 4, "wait": 4, "settlement": 6}
+FIRST = {"delayed": 6, "need_you": 10, "one_sided": 6, "rejected": 4, "wait": 4, "settlement": 6}
 """How many causes a section shows at first, half of them for their money."""
 LEFT_OUT_MIN = 3  # fewer take as much room as the line that tells of them
 

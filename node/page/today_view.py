@@ -45,7 +45,7 @@ ENDED_MAX = 50
 HANDS_FIRST = 10  # of the trades that somebody has in hand: the others unfold
 WHOLE = 1_000  # the bar of the day
 NUMBERS = (*FIGURES, "funds_quantity")
-SECTIONS = ("need_you", "one_sided", "rejected", "wait", "settlement")
+SECTIONS = ("delayed", "need_you", "one_sided", "rejected", "wait", "settlement")
 ACCEPTED = (Kind.DIFFERS, Kind.WORD, Kind.UNAFFIRMED, Kind.FIGURES, Kind.NEARLY, Kind.ONE_SIDED)
 LEAST = 12  # of it: so that 6 of 1,241 can be seen
 _SATURDAY = 5
@@ -101,8 +101,8 @@ class Line:
 
     @property
     def is_agreed(self) -> bool:
-        """Whether its trades are agreed, and would not settle."""
-        return _kind(self.cause) == "settlement"
+        """Whether its trades need not be open: they would not settle, or something of them is delayed."""
+        return _kind(self.cause) in ("settlement", "delayed")
 
     @property
     def is_pressed(self) -> bool:
@@ -292,6 +292,7 @@ def sections_of(
         )
     named["settlement"] += _with(counterparty, found.settlement)
     named["rejected"] += _with(counterparty, found.rejected)
+    named["delayed"] += _with(counterparty, found.delayed)
     sections, lines_before = list[Section](), 0
     for name in SECTIONS:
         shown, left_out = (
@@ -314,7 +315,7 @@ def _line(
     cause: OpenCause, section: str, day: date, *, is_whole: bool, may_act: bool, has_rows: bool
 ) -> Line:
     """A cause on the page. has_rows: whether it is one of the first, of which some trades are shown."""
-    if section in ("settlement", "rejected"):
+    if section in ("settlement", "rejected", "delayed"):
         rows = cause.rows if is_whole or len(cause.rows) == ROWS + 1 else cause.rows[:ROWS]
         return Line(cause, rows, is_whole)
     count = len(cause.rows) + cause.more

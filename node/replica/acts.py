@@ -81,10 +81,11 @@ class Governance:
                 self._shred(connection, self._register.shredded_at(lei, day), lei, day)
 
     def shred_now(
-        self, connection: sqlite3.Connection, lei: str, day: datetime.date, contract: Contract
+        self, connection: sqlite3.Connection, position: int, lei: str, day: datetime.date, contract: Contract
     ) -> None:
-        """Carry out what has waited for its contract."""
-        self._shredding.take(connection, lei, day, contract)
+        """Destroy a day whose contract is there, unless a relationship of the institution is held."""
+        if not self._deferral.hold_shred(connection, position, lei, day):
+            self._shredding.take(connection, lei, day, contract)
 
     def announced(self, connection: sqlite3.Connection, sp: str, entry: DayKeysEntry) -> None:
         """Take the keys that an SP announces for an institution's coming days."""
@@ -104,7 +105,7 @@ class Governance:
         if contract is None:
             self._deferral.defer_shred(connection, position, lei, day)
         else:
-            self._shredding.take(connection, lei, day, contract)
+            self.shred_now(connection, position, lei, day, contract)
 
     def _miss(self, connection: sqlite3.Connection, act: AgreeRules) -> None:
         """Tell people where this node has judged a relationship, and cannot from here on."""

@@ -38,6 +38,7 @@ from node.sealing.own_boxes import OwnBoxes
 from node.settlement.answers import CustodianAnswers
 from node.settlement.instructing import Instructing
 from node.setup.settings import NodeSettings
+from node.store.set_aside import clear_other_alarms
 from node.store.store import Store
 
 TAKEN_UP_MAX = 500  # of what has waited, in one transaction
@@ -67,6 +68,7 @@ async def applying(
     deliveries = Deliveries(settings.sp, clients, register.id.hex())
     handlers = (make_handlers or handlers_for)(settings.sp, register, ring, deliveries)
     application = EntryApplier(handlers, looks_ahead=True)
+    await store.write(clear_other_alarms)
     await store.write(application.learn_stored)
     while await store.write(partial(application.take_up, count=TAKEN_UP_MAX)):
         pass

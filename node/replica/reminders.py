@@ -63,6 +63,8 @@ class Reminders:
             return
         for reminder in self._handlers.submissions.reminders(connection, contract, position, first, now):
             broker, investor = _parties(reminder)
+            if self._handlers.deferral.is_held(broker, investor):
+                continue  # what is open of theirs is not known yet
             if self._secrets.is_complete(broker, investor) and self._sender(broker, investor):
                 yield reminder
 

@@ -134,7 +134,7 @@ class Replica:
         self._register = register
         self._store = store
         self._ledger = ledger
-        self._application = application
+        self.application = application
         self._changed = changed
         self._progress = progress
         self._last_seq: dict[str, int] = {}
@@ -210,7 +210,7 @@ class Replica:
         if before is None:
             at = head(connection)
             before = Reached(at.sequence, at.size, self._last_seq, self._time)
-        return look_ahead(self._application, before, batch)
+        return look_ahead(self.application, before, batch)
 
     async def _decided(self, ahead: Ahead | None, *, is_stored: bool) -> Judged | None:
         if self._judges is None or ahead is None:
@@ -247,10 +247,10 @@ class Replica:
 
     def _live(self, connection: sqlite3.Connection) -> None:
         """From here on own blocks are those that this store has made, and this node attests."""
-        self._application.begin_live(connection)
+        self.application.begin_live(connection)
         self.own.is_live(connection)
         clear_alarm(connection, FOREIGN)
-        self._application.finish(connection)
+        self.application.finish(connection)
 
     def _apply(
         self, connection: sqlite3.Connection, batch: Blocks, judged: Judged | None
@@ -262,13 +262,13 @@ class Replica:
         """
         at = head(connection)
         size = at.size
-        self._decides = judged is None or judged.rests_on != self._application.rests_on()
-        self._application.judged = NOTHING if judged is None or self._decides else judged.rows
+        self._decides = judged is None or judged.rests_on != self.application.rests_on()
+        self.application.judged = NOTHING if judged is None or self._decides else judged.rows
         for number, (sequence, raw) in enumerate(batch):
             if sequence != at.sequence + number + 1:
                 raise LedgerGapError(at.sequence + number + 1, sequence)
             size = self._apply_one(connection, size, sequence, raw)
-        self._application.finish(connection)
+        self.application.finish(connection)
         after = Head(batch[-1][0], size, root(connection, size).hex())
         keep_setting(connection, "head", f"{after.sequence} {after.size} {after.root}")
         # What others wait to write is to go with the next block, which then shares the fsync that they need.
@@ -302,7 +302,7 @@ class Replica:
         keep_setting(connection, f"seq/{block.sp}", str(block.seq))
         self.own.landed(connection, block, raw)
         time = self._time.take(connection, block.sp, block.time, self._register.signing_keys)
-        self._application.apply_block(connection, size, block, time)
+        self.application.apply_block(connection, size, block, time)
 
     def _checked(
         self, connection: sqlite3.Connection, sequence: int, raw: bytes
@@ -339,7 +339,7 @@ class Replica:
         """A digest of all that is public beside the entries themselves, 32 bytes."""
         numbers = "".join(f"{sp} {seq}\n" for sp, seq in sorted(self._last_seq.items()))
         said = numbers + self._time.digest_lines()
-        return hashlib.sha256(b"yakujo state 2\n" + self._application.state() + said.encode()).digest()
+        return hashlib.sha256(b"yakujo state 2\n" + self.application.state() + said.encode()).digest()
 
 
 class _Coming(NamedTuple):

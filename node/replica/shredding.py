@@ -26,6 +26,7 @@ from node.sealing.sealing import DaySecret
 from node.settlement.answers import CustodianAnswers
 from node.store.alarms import raise_alarm
 from node.store.destroyed_rows import note_destroyed
+from node.store.set_aside import remove_destroyed
 from node.store.store import each
 
 # What is kept of a submission in clear, each table by what leads to it.
@@ -116,6 +117,7 @@ def _purge(connection: sqlite3.Connection, key_ids: Iterable[bytes]) -> None:
         (WHOLE, f'$."{WHOLE}"'),
     )
     connection.execute("DELETE FROM instruction WHERE position IN (SELECT position FROM gone)")
+    remove_destroyed(connection, "gone")
     for table in _OF_POSITIONS:
         connection.execute(f"DELETE FROM {table} WHERE position IN (SELECT position FROM gone)")  # noqa: S608 - our own words
     for table in _OF_SOURCES:

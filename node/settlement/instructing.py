@@ -10,6 +10,7 @@ agreed before or after has been instructed otherwise, and stays out of this, wha
 import sqlite3
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 
 from pydantic_core import from_json
 
@@ -34,11 +35,13 @@ from node.outbound.deliveries import Deliveries
 from node.publishing.outbox import queue_public
 from node.register.register import Register
 from node.sealing.document import Document
+from node.settlement.attempts import attempt_instruction
 from node.settlement.completing import completed, is_left_to_people
 from node.settlement.kind_evidence import collect_evidence
 from node.settlement.kind_holds import clear_hold, held_trades, record_hold, tell_holds
 from node.settlement.missing_custodians import (
     have_wait,
+    is_waiting,
     tell_missing_custodians,
     waiting,
     waits_no_more,
@@ -46,6 +49,7 @@ from node.settlement.missing_custodians import (
 from node.settlement.notes import Told
 from node.settlement.settled_parts import has_settled_otherwise
 from node.settlement.span import Span, begun, span_of, take_word
+from node.store.set_aside import WorkItem
 from node.store.store import each
 
 _STANDS = (TradeStatus.CHANGE_REQUESTED,)
@@ -125,8 +129,20 @@ class Instructing:
     def go_on(self, connection: sqlite3.Connection, lei: str, trade: str) -> None:
         """The same once a custodian has answered."""
         span = span_of(connection, lei)
-        told = _told(connection, trade) if span is not None else None
-        if span is None or told is None or lei not in (told.broker, told.investor):
+        if span is not None:
+            instruct = partial(self._go_on_with_trade, connection, lei, trade, span)
+            attempt_instruction(connection, self._deliveries, (lei, trade, ""), instruct)
+
+    def retry(self, connection: sqlite3.Connection, item: WorkItem) -> None:
+        """Instruct what is due now for the trade of an item that was set aside."""
+        self._looked_among = None  # it may have failed when a custodian's file was added
+        lei, trade, fund = item.key.split("/", 2)
+        if attempt_instruction(connection, self._deliveries, (lei, trade, fund), lambda: None):
+            self.go_on(connection, lei, trade)
+
+    def _go_on_with_trade(self, connection: sqlite3.Connection, lei: str, trade: str, span: Span) -> None:
+        told = _told(connection, trade)
+        if told is None or lei not in (told.broker, told.investor):
             return
         before = _instructed(connection, lei, trade)
         if not before and not _was_agreed_within(connection, trade, span):
@@ -138,21 +154,22 @@ class Instructing:
         if said is None:
             return  # it rests on a destroyed day: what custodians know of it stands
         due = dict(self._due(lei, told, said, self._said_before(connection, told))) if said else {}
-        zone = self._register.now.time_zone
         for key in sorted(due.keys() | before.keys()):
-            known = before.get(key, [])
-            agreed = completed(connection, due[key], known, zone) if key in due else None
-            self._go_on_with_fund(connection, told, key, agreed, known)
+            instruct = partial(
+                self._go_on_with_fund, connection, told, key, due.get(key), before.get(key, [])
+            )
+            attempt_instruction(connection, self._deliveries, (lei, trade, key), instruct)
 
     def _go_on_with_fund(
         self,
         connection: sqlite3.Connection,
         told: Result,
         key: str,
-        agreed: SettlementInstruction | None,
+        due: SettlementInstruction | None,
         known: Sequence[Instructed],
     ) -> None:
         """Write down and send the next message for one fund. known: its instructions so far."""
+        agreed = completed(connection, due, known, self._register.now.time_zone) if due else None
         instruction = next_instruction(agreed, known)
         if known and _is_held_for_its_kind(told, known[-1]):
             self._review_hold(connection, told, known[-1], is_due=bool(agreed) and not instruction)
@@ -255,9 +272,12 @@ class Instructing:
     def _hand_over(
         self, connection: sqlite3.Connection, told: Result, instruction: SettlementInstruction
     ) -> bool:
-        """Queue a message for the custodians that it is for, or hold it; whether there is a custodian."""
+        """Queue a message for the custodians that it is for, or hold it; False if it has to wait.
+
+        It waits for a custodian's file, and a cancellation for its instruction.
+        """
         found = self._deliveries.holders(connection, instruction)
-        if not found:
+        if not found or (instruction.cancels is not None and is_waiting(connection, instruction.cancels)):
             return False
         if instruction.function is Function.CANCEL:
             instruction = _as_it_was_sent(instruction)
@@ -312,12 +332,26 @@ class Instructing:
         for lei, trade, _ in held_trades(connection) if served is not self._looked_among else ():
             self.go_on(connection, lei, trade)
         for reference, lei in waiting(connection) if served is not self._looked_among else ():
-            wanted = _still_wanted(connection, lei, reference) if lei in known else ()
-            if lei in known and all(self._hand_over(connection, *one) for one in wanted):
-                waits_no_more(connection, reference)
+            if lei in known:
+                self._send_waiting(connection, lei, reference)
         self._looked_among = served
         tell_missing_custodians(connection, sp, self._register.now, known)
         tell_holds(connection, self._register.now)
+
+    def _send_waiting(self, connection: sqlite3.Connection, lei: str, reference: str) -> None:
+        """Send a message that has waited for a custodian's file, unless it is not wanted any more."""
+        found = next(_still_wanted(connection, lei, reference), None)
+        if found is None:
+            waits_no_more(connection, reference)
+            return
+        told, instruction = found
+
+        def send() -> None:
+            if self._hand_over(connection, told, instruction):
+                waits_no_more(connection, reference)
+
+        # An item of its own: it is written down already, and the fund's next message waits behind it.
+        attempt_instruction(connection, self._deliveries, (lei, told.trade, reference), send)
 
 
 def _write_down(

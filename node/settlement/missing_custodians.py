@@ -7,7 +7,7 @@ from typing import Final
 from node.network.network_file import Network
 from node.settlement.span import span_of
 from node.store.alarms import tell_alarms
-from node.store.store import each, keep_setting
+from node.store.store import each, keep_setting, setting
 
 _ALARM: Final = "custodian missing"
 _WAITS: Final = "waits for a custodian/"
@@ -29,6 +29,11 @@ def have_wait(connection: sqlite3.Connection, lei: str, reference: str) -> None:
 def waiting(connection: sqlite3.Connection) -> list[tuple[str, str]]:
     """The references of what waits, in order, each with its institution."""
     return each(connection, _WAITING, len(_WAITS) + 1, f"{_WAITS}*")
+
+
+def is_waiting(connection: sqlite3.Connection, reference: str) -> bool:
+    """Return whether the message with this reference waits."""
+    return setting(connection, f"{_WAITS}{reference}") is not None
 
 
 def waits_no_more(connection: sqlite3.Connection, reference: str) -> None:

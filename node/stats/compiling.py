@@ -102,8 +102,8 @@ def _position(connection: sqlite3.Connection, asked: Asked) -> int:
     query = "SELECT MIN(position) FROM deferred WHERE position <= ?"
     (waits,) = connection.execute(query, (position,)).fetchone()
     if waits is not None:
-        told = f"ledger entry {waits} needs a matching version that this node lacks: see `yakujo status`"
-        raise FiguresError(f"{told}, or count up to {waits - 1}")
+        told = f"ledger entry {waits} needs a matching version that this node lacks, or that has failed"
+        raise FiguresError(f"{told}: see `yakujo status`, or count up to {waits - 1}")
     return position
 
 

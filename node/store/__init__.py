@@ -8,5 +8,6 @@ sealed_days                              old days that lie in files, read as if 
 destroyed_rows                           which rows were destroyed on purpose, and are not lost
 seal, integrity                          whether it is whole, after an orderly end and after a crash
 sqlite_log, sqlite_pages, sqlite_rows    the file read without SQLite, where it may be damaged
+internal_errors, set_aside               the alarm for a bug; the work that waits for a retry
 alarms, disk_room                        what a person must look at; what happens when the disk is full
 """

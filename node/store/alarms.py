@@ -11,10 +11,10 @@ from node.store.store import each
 log = structlog.get_logger(__name__)
 
 
-def raise_alarm(connection: sqlite3.Connection, key: str, text: str) -> None:
+def raise_alarm(connection: sqlite3.Connection, key: str, text: str) -> bool:
     """Note something that a person must look at. key: what it is about; it is told once until it is over.
 
-    text: never what a message says.
+    text: never what a message says. Returns whether the alarm is new.
     """
     cursor = connection.execute(
         "INSERT INTO alarm VALUES (?, ?, ?, NULL) ON CONFLICT (key)"
@@ -24,6 +24,7 @@ def raise_alarm(connection: sqlite3.Connection, key: str, text: str) -> None:
     )
     if cursor.rowcount:
         log.error("alarm", about=key, text=text)
+    return bool(cursor.rowcount)
 
 
 def reword_alarm(connection: sqlite3.Connection, key: str, text: str) -> None:

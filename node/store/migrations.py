@@ -242,6 +242,16 @@ def _find_attestations(connection: sqlite3.Connection) -> None:
     connection.execute("CREATE INDEX outbox_attestation ON outbox (id) WHERE kind = 'attestation'")
 
 
+def _add_set_aside(connection: sqlite3.Connection) -> None:
+    """Work that fails is kept for a retry."""
+    connection.execute(
+        "CREATE TABLE set_aside (id TEXT PRIMARY KEY, kind TEXT NOT NULL, key TEXT NOT NULL,"
+        " subject TEXT NOT NULL, institution TEXT NOT NULL, trade TEXT NOT NULL, client TEXT NOT NULL,"
+        " source TEXT NOT NULL, position INTEGER, detail TEXT NOT NULL, error TEXT NOT NULL,"
+        " reason TEXT NOT NULL, noted INTEGER NOT NULL, state TEXT NOT NULL) STRICT"
+    )
+
+
 # In order: the first begins with FIRST_VERSION.
 MIGRATIONS: tuple[Migration, ...] = (
     Migration(_shorten_references, _bytes_of_digests),
@@ -253,6 +263,7 @@ MIGRATIONS: tuple[Migration, ...] = (
     Migration(_have_two_under_way),
     Migration(_find_consents),
     Migration(_find_attestations),
+    Migration(_add_set_aside),
 )
 SCHEMA_VERSION = FIRST_VERSION + len(MIGRATIONS)  # PRAGMA user_version of what this release writes
 

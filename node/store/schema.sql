@@ -268,7 +268,7 @@ CREATE INDEX IF NOT EXISTS outcome_cancelled ON outcome (trade, position) WHERE 
 CREATE INDEX IF NOT EXISTS delivery_refusal ON delivery (number) WHERE kind = 'refusal';
 CREATE INDEX IF NOT EXISTS raw_unordered ON raw (id) WHERE state IN ('answered', 'held');
 
--- Answers and copies that a client's format could not say, for a person to look at.
+-- Answers and copies that an earlier release could not write in a client's format, for a person to look at.
 CREATE TABLE IF NOT EXISTS unwritten (
     id TEXT PRIMARY KEY,
     client TEXT NOT NULL,
@@ -404,4 +404,23 @@ CREATE TABLE IF NOT EXISTS own_key (
     position INTEGER NOT NULL,
     institution TEXT NOT NULL,
     day TEXT NOT NULL
+) STRICT;
+
+-- Work that an exception has set aside (node.store.set_aside). state: waiting, queued (a message that is read again),
+-- dismissed.
+CREATE TABLE IF NOT EXISTS set_aside (
+    id TEXT PRIMARY KEY,
+    kind TEXT NOT NULL,
+    key TEXT NOT NULL,
+    subject TEXT NOT NULL,
+    institution TEXT NOT NULL,
+    trade TEXT NOT NULL,
+    client TEXT NOT NULL,
+    source TEXT NOT NULL,
+    position INTEGER,
+    detail TEXT NOT NULL,
+    error TEXT NOT NULL,
+    reason TEXT NOT NULL,
+    noted INTEGER NOT NULL,
+    state TEXT NOT NULL
 ) STRICT;

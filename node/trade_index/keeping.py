@@ -16,6 +16,7 @@ from adapters.errors import YakujoError
 from node.inspection.view import View
 from node.network.network_file import Network
 from node.setup.settings import NodeSettings
+from node.store.internal_errors import report_error
 from node.store.sealed_days import read_store
 from node.store.store import STORE_FILE
 from node.trade_index.file import INDEX_FILE, delete_index
@@ -64,6 +65,10 @@ def keep_up(settings: NodeSettings, network: Network, is_over: Event | ProcessEv
             _follow(settings, network, is_over)
         except YakujoError as error:
             log.warning("the index of trades cannot be brought up to date", reason=str(error))
+            is_over.wait(AGAIN_SECONDS)
+        except Exception as error:  # noqa: BLE001 - an alarm is raised
+            consequence = "Trades go on; the page's lists may be out of date"
+            report_error(settings.data_folder, "updating the index of trades", consequence, error)
             is_over.wait(AGAIN_SECONDS)
 
 

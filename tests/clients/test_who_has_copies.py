@@ -97,7 +97,7 @@ async def test_each_client_is_told_what_it_may_know(tmp_path: Path):
         await scene.settled()
         told = dict.fromkeys((one.name for sp in (scene.sp1, scene.sp2) for one in sp.clients), b"")
         for node in (scene.sp1, scene.sp2):
-            assert node.rows("SELECT * FROM unwritten") == []
+            assert node.rows("SELECT * FROM set_aside") == []
             for name, raw in node.rows("SELECT client, bytes FROM delivery"):
                 told[name] += raw
     seen = {

@@ -127,8 +127,8 @@ class Network:
     def set_aside(self):
         """List the node's internal errors, and the work that it has set aside."""
         queries = (
-            "SELECT key, text FROM alarm WHERE key LIKE 'internal-error/%'",
-            "SELECT client, kind, reason FROM unwritten",
+            "SELECT key, text FROM alarm WHERE key LIKE 'internal error/%'",
+            "SELECT client, kind, reason FROM set_aside",
             "SELECT * FROM deferred",
         )
         return [row for query in queries for row in self._node.watching.execute(query).fetchall()]

@@ -114,7 +114,7 @@ async def test_a_trade_is_whole_once_it_affirms(tmp_path: Path):
             whole["bank"].count("<Mtchd") == 3
         )  # an answer to its word, and no copy of the result beside it
         assert statuses(scene.sp1)[-3:] == ["PEND", "MISM", "MAGR"]
-        assert scene.sp2.rows("SELECT * FROM unwritten") == []
+        assert scene.sp2.rows("SELECT * FROM set_aside") == []
 
 
 BANKS = {

@@ -13,8 +13,8 @@ from scene import in_folder, running, until
 
 from node.base import worker_process
 from node.inbound import reading_beside
-from node.inbound.intake import Inbound
 from node.inbound.plain import Plain
+from node.inbound.processing import MessageProcessor
 
 AFFIRMATION = fix(
     *(("35", "AU"), ("49", "INVESTOR"), ("56", "YAKUJO"), ("34", "1"), ("52", "20261120-06:31:00.000")),
@@ -40,14 +40,14 @@ async def test_a_plain_message_is_rejected_where_there_is_no_room(
     """The writer has only its bytes, and names it all the same. The one before it is taken."""
     monkeypatch.setattr(reading_beside, "WORTH_ASKING", 1)
     scene, has_room, plain = in_folder(tmp_path, MemoryLedger()), [True], list[bool]()
-    scene.sp1.make_workers, keep = judged_by(0, reads=True), Inbound._keep
+    scene.sp1.make_workers, keep = judged_by(0, reads=True), MessageProcessor.keep
 
-    def kept(inbound: Inbound, connection: Any, read: Any) -> None:
-        inbound._accepts = lambda: has_room[0]
+    def kept(processor: MessageProcessor, connection: Any, read: Any) -> None:
+        processor._accepts = lambda: has_room[0]
         plain.extend(isinstance(item, Plain) for _, items in read for item in items)
-        keep(inbound, connection, read)
+        keep(processor, connection, read)
 
-    monkeypatch.setattr(Inbound, "_keep", kept)
+    monkeypatch.setattr(MessageProcessor, "keep", kept)
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.settled()

@@ -11,7 +11,10 @@ from canonical.message import Kind, Role
 from canonical.result import Source
 from node.clients.client import Client
 from node.outbound.deliveries import Deliveries
+from node.outbound.retryable import queue_reply
 from node.store.store import each, open_store
+
+REASON = "the secret word does not fit"
 
 
 class Speechless:
@@ -22,7 +25,7 @@ class Speechless:
 
     def answer(self, *_: Any) -> list[bytes]:
         """Never succeeds."""
-        raise ValueError("the secret word does not fit")
+        raise ValueError(REASON)
 
 
 def test_what_cannot_be_said_is_kept(tmp_path: Path, capsys: Any):
@@ -31,12 +34,12 @@ def test_what_cannot_be_said_is_kept(tmp_path: Path, capsys: Any):
     client = cast(Client, Speechless())
     connection = open_store(tmp_path / "node.db")
     for _ in range(2):  # after a crash, again
-        Deliveries("sp2", {"mute": client}).queue_written(connection, client, "J", answer, {})
-    assert each(connection, "SELECT id, client, kind, reason FROM unwritten") == [
-        ("a-0-mute", "mute", "result", "the secret word does not fit")
+        queue_reply(connection, Deliveries("sp2", {"mute": client}), client, "J", answer, {})
+    assert each(connection, "SELECT key, client, kind, reason FROM set_aside") == [
+        ("a-0/mute", "mute", "reply", REASON)
     ]
     assert each(connection, "SELECT * FROM delivery") == []
     connection.close()
     shown = capsys.readouterr()
-    assert "cannot be written" in shown.out + shown.err
+    assert "internal error while writing the reply" in shown.out + shown.err
     assert "secret word" not in shown.out + shown.err, "what the message holds must not reach the log"

@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from founding import INVESTOR
 from memory_ledger import MemoryLedger
 from memory_link import MemoryLink
 from messages import block, file
@@ -13,6 +14,9 @@ from scene import Node, Scene, in_folder, outcomes, running, until
 from adapters.link import Delivery
 from node.clients.client import Client
 from node.outbound.sending import Outbound
+from node.store.store import StoreError
+
+QUOTING = "quotes 56910000"
 
 
 @pytest.fixture
@@ -73,12 +77,12 @@ async def test_what_was_sent_when_the_node_died_comes_again_under_its_id(scene: 
     node = scene.sp2
 
     def dies() -> None:
-        raise RuntimeError("the process ends here")
+        raise StoreError("the process ends here")
 
     async with running(scene):
         node.link.after_send = dies
         await received(node, "investor", 1)
-        assert [type(error) for error in await node.ended()] == [RuntimeError]
+        assert [type(error) for error in await node.ended()] == [StoreError]
         node.link.after_send = lambda: None
         await node.start()
         await scene.settled()
@@ -94,7 +98,7 @@ async def test_a_delivery_that_no_link_can_take_stops_its_own_client_alone(
 
     def refuses(delivery: Delivery) -> None:
         if delivery.client == "investor":
-            raise ValueError("quotes 56910000")
+            raise ValueError(QUOTING)
 
     node.link.refuses = refuses
     async with running(scene):
@@ -136,7 +140,7 @@ async def test_an_answer_that_cannot_be_written_stops_nobody(
 
     def faulty(self: Client, *values: Any) -> list[bytes]:
         if self.name == "investor":
-            raise ValueError("quotes 56910000")
+            raise ValueError(QUOTING)
         return true(self, *values)
 
     monkeypatch.setattr(Client, "answer", faulty)
@@ -146,7 +150,7 @@ async def test_an_answer_that_cannot_be_written_stops_nobody(
         await received(node, "rival", 2)
         await scene.settled()
         assert len(order(node, "rival")) == 1
-        assert node.rows("SELECT client, kind FROM unwritten") == [("investor", "result")]
+        assert node.rows("SELECT institution, kind FROM set_aside") == [(INVESTOR, "answer")]
         assert "56910000" not in "".join(capfd.readouterr())
 
 

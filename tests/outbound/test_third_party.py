@@ -118,7 +118,7 @@ async def test_it_hears_of_a_trade_once_both_sides_agree(scene: Scene):
         assert await banks.told() == NOTHING
         await scene.sp2.arrives("iso", response("X-2", "AFFI", ExctgPtyTxId="B-3"))
         assert unlike(await banks.told(), CANCELLED) == []
-        assert scene.sp2.rows("SELECT * FROM unwritten") == []
+        assert scene.sp2.rows("SELECT * FROM set_aside") == []
 
 
 async def test_each_trust_bank_hears_of_its_own_funds(tmp_path: Path):

@@ -33,7 +33,7 @@ _TABLES = {
     "instruction": "*",
     "delivery": "id, client, kind, outcome, status, source, bytes",
     "refused": "id, client, source, reference, problems, text",
-    "unwritten": "id, client, kind, source, reason",
+    "set_aside": "id, kind, key, state",
     "alarm": "key, text",
 }
 """What follows from the ledger, without times and without what the writer does once a batch is applied."""
@@ -67,7 +67,7 @@ def decide_twice(monkeypatch: pytest.MonkeyPatch) -> Decided:
     decided, apply, execute = Decided(), Replica._apply, Recording.execute
 
     def apply_twice(self: Replica, connection: sqlite3.Connection, batch: Any, judged: Judged | None) -> Any:
-        if judged is None or judged.rests_on != self._application.rests_on():
+        if judged is None or judged.rests_on != self.application.rests_on():
             return apply(self, connection, batch, judged)
         others = _copied(connection)
         for position in sorted(judged.rows.of_entries):

@@ -19,7 +19,7 @@ from adapters.link import Arrival, Delivery, Receive, RefusedLogon
 from adapters.links.http.access import Access, Account
 from adapters.links.http.call import Call, Reply, Route, asked_in, json_reply, refused
 from adapters.links.http.limits import HttpLimits
-from adapters.links.http.server import HttpServer, Listening
+from adapters.links.http.server import HttpServer, Listening, OnError
 from canonical.problems import Problem
 
 ANSWERS_MAX = 100
@@ -104,7 +104,13 @@ class HttpSettings:
 class HttpLink:
     """Serves any number of clients. routes: what else the server is to answer. Raises ValueError."""
 
-    def __init__(self, settings: HttpSettings, mailbox: Mailbox, routes: Sequence[Route] = ()) -> None:
+    def __init__(
+        self,
+        settings: HttpSettings,
+        mailbox: Mailbox,
+        routes: Sequence[Route] = (),
+        on_error: OnError = lambda *_: None,
+    ) -> None:
         self._mailbox = mailbox
         self._receive: Receive | None = None
         self._polls: dict[asyncio.Task[object], str] = {}
@@ -114,7 +120,9 @@ class HttpLink:
         )
         self.routes = (*own, *routes)
         self._access = settings.access
-        self._server = HttpServer(settings.listening, settings.access, self.routes, settings.limits)
+        self._server = HttpServer(
+            settings.listening, settings.access, self.routes, settings.limits, on_error=on_error
+        )
 
     async def change(self, accounts: Iterable[Account]) -> None:
         """Let these clients in from here on, and show the certificate as it is now. Raises ValueError.

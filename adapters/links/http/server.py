@@ -8,7 +8,7 @@ import asyncio
 import logging
 import ssl
 import time
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
 from pathlib import Path
@@ -106,8 +106,14 @@ class Manners(Protocol):
         ...
 
 
+OnError = Callable[[str, Exception], None]
+
+
 class HttpServer(Changeable):
-    """Serves routes until cancelled. manners: of a server for people; the API's where there are none."""
+    """Serves routes until cancelled. manners: of a server for people; the API's where there are none.
+
+    on_error: raises an alarm for a bug, given the method and route of the request.
+    """
 
     def __init__(
         self,
@@ -116,7 +122,10 @@ class HttpServer(Changeable):
         routes: Sequence[Route],
         limits: HttpLimits,
         manners: Manners | None = None,
+        *,
+        on_error: OnError = lambda *_: None,
     ) -> None:
+        self._on_error = on_error
         self._manners = manners
         self._listening = listening
         self._access = access
@@ -224,6 +233,7 @@ class HttpServer(Changeable):
             reply = refused(error.status, _library_words(error.status), headers=headers).reply
         except Exception as error:  # noqa: BLE001 whatever it is, one request must not stop the node
             log.error("a request failed", error=type(error).__name__, where=place_of(error))  # noqa: TRY400 its text may quote the request
+            self._on_error(f"{request.method} {_route(request)}", error)
             text = (
                 "an error at the service provider: try again, and contact the service provider if it persists"
             )

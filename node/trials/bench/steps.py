@@ -14,12 +14,14 @@ from typing import Any, TypeVar
 
 from node.clients.client import Client
 from node.contracts import attesting, results, submissions
+from node.contracts.answering import Answering
 from node.contracts.attesting import Attesting
 from node.contracts.deciding import Deciding
 from node.contracts.records import Records
 from node.contracts.results import Results
 from node.contracts.submissions import Submissions
 from node.inbound.intake import Inbound
+from node.inbound.processing import MessageProcessor
 from node.outbound.deliveries import Deliveries
 from node.publishing.flights import Flight, Flights
 from node.publishing.outbox import Outbox
@@ -35,7 +37,8 @@ Result = TypeVar("Result")
 # Of each class or module the functions that are timed, and the step that each is part of.
 TIMED: tuple[tuple[Any, dict[str, str]], ...] = (
     (Client, {"decode": "decode", "read": "mapping", "answer": "rendering"}),
-    (Inbound, {"_read": "canonical_bytes", "_keep": "outbox"}),
+    (Inbound, {"_read": "canonical_bytes"}),
+    (MessageProcessor, {"keep": "outbox"}),
     (Outbox, {"next_entries": "block_sign", "_sealed": "seal"}),
     (Flights, {"under_way": "block_sign", "another": "block_sign"}),
     (Replica, {"_apply": "archive", "_checked": "block_verify", "_state": "state_digest"}),
@@ -49,7 +52,8 @@ TIMED: tuple[tuple[Any, dict[str, str]], ...] = (
     (results, {"_results": "release"}),
     (attesting, {"attestation": "attest"}),
     (Attesting, {"attest": "attest"}),
-    (Results, {"decided": "attest", "_queue_answers": "release"}),
+    (Results, {"decided": "attest"}),
+    (Answering, {"queue": "release"}),
     (Results, {"attested": "compare", "_judge": "compare"}),
     (Checkpoints, {"sign": "checkpoint", "take": "checkpoint", "finish": "checkpoint"}),
     (Deliveries, {"queue_answer": "delivery", "note_route": "delivery"}),

@@ -1,0 +1,85 @@
+"""`yakujo retry`."""
+
+from datetime import datetime
+from typing import Annotated
+
+import typer
+
+from node.base.exit_codes import FOUND
+from node.base.printed import PrintedModel
+from node.commands.options import HERE, AsJson, Folder, print_json, readable_settings
+from node.commands.plain_table import on_one_line
+from node.commands.reload import operated
+from node.commands.today import narrow_screen
+from node.daemon.operating import DISMISS, RETRY, Order
+from node.inspection.view import reading
+from node.register.ledger_time import moment
+from node.store.set_aside import WorkKind, list_failed
+
+NOTHING = "nothing is set aside"
+
+
+class SetAsideWork(PrintedModel):
+    """Work that is set aside.
+
+    error: the exception and its line. reason: the exception's text, which may quote a message.
+    """
+
+    id: str
+    kind: WorkKind
+    subject: str
+    trade: str | None
+    client: str | None
+    error: str
+    reason: str
+    since: datetime
+
+
+def retry(
+    folder: Folder = HERE,
+    *,
+    only_list: Annotated[bool, typer.Option("--list", help="List what is set aside; retry nothing.")] = False,
+    dismiss: Annotated[
+        str,
+        typer.Option(metavar="ID", help="Never retry this item: it has been dealt with in another way."),
+    ] = "",
+    as_json: AsJson = False,
+) -> None:
+    """Retry work that an internal error has set aside: messages, matching, answers and instructions.
+
+    Correct the mapping and run `yakujo reload` first, or install a release with the fix: each start of the
+    node retries everything, too. Nothing is sent twice. The command also ends the alarms of internal errors;
+    they return if the error does. The node must run, except for --list. Exit code 1: something is still set
+    aside.
+    """
+    if only_list:
+        _print_list(folder, as_json=as_json)
+    order = Order(word=DISMISS, reference=dismiss) if dismiss else Order(word=RETRY)
+    operated(folder, order, as_json=as_json, nothing=NOTHING)
+
+
+def _print_list(folder: Folder, *, as_json: bool) -> None:
+    with reading(readable_settings(folder)) as view:
+        found = [
+            SetAsideWork(
+                id=item.id,
+                kind=item.kind,
+                subject=item.subject,
+                trade=item.trade or None,
+                client=item.client or None,
+                error=error,
+                reason=reason,
+                since=moment(noted),
+            )
+            for item, error, reason, noted in list_failed(view.connection)
+        ]
+    if as_json:
+        print_json(found)
+    else:
+        console = narrow_screen()
+        for one in found:
+            console.print(f"{one.id}  {one.subject}", style="bold")
+            console.print(f"  {one.error}: {on_one_line(one.reason)}")
+        if not found:
+            console.print(NOTHING)
+    raise typer.Exit(FOUND if found else 0)

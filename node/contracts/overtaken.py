@@ -1,0 +1,65 @@
+"""Brings an outcome up to date that is sent late, so that no client ends with a status that is over."""
+
+import sqlite3
+
+from canonical.contracts.matching.v1.records import Half, half_key
+from canonical.contracts.state import View
+from canonical.result import OUTCOME, AnyOutcome, Receipt, Result, TradeStatus
+from node.store.store import each
+
+_NAMING_ALL_FUNDS = (TradeStatus.MATCH_AGREED, TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
+_LATER = """
+    SELECT outcome FROM outcome JOIN decided USING (position)
+    WHERE trade IN (?, ?) AND kind = 'result' AND position > ? AND finality IN ('final', ?)
+    ORDER BY position, outcome.rowid
+"""
+_ANSWERED = """
+    SELECT 1 FROM delivery JOIN outcome ON outcome.id = delivery.outcome
+    WHERE source = ? AND delivery.kind = 'result' AND outcome.kind = 'result' LIMIT 1
+"""
+
+
+def remaining_news(connection: sqlite3.Connection, view: View, outcome: AnyOutcome) -> AnyOutcome | None:
+    """Return what later results have not said of an outcome, with the trade's status as it is now.
+
+    None if they have said all of it. A result names only the funds that have changed.
+    """
+    if isinstance(outcome, Receipt):
+        return None if each(connection, _ANSWERED, outcome.sources[0].raw) else outcome
+    if not isinstance(outcome, Result):
+        return outcome
+    later = _later_results(connection, view, outcome, also="provisional")
+    standing = [one for one in later if _tells_status(one)]
+    if not standing:
+        return outcome
+    named = {fund.account for one in standing for fund in one.funds}
+    is_whole = any(one.status in _NAMING_ALL_FUNDS for one in standing)
+    funds = tuple(fund for fund in outcome.funds if not is_whole and fund.account not in named)
+    is_refusal = outcome.change is not None and outcome.change.refused
+    if not (funds or outcome.cancellations or outcome.requests or is_refusal):
+        return None
+    if outcome.status in (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED) or is_refusal:
+        return outcome  # it answers messages that no later result speaks of
+    names = ("status", "block", "funds_matched", "funds_total", "waiting")
+    return outcome.model_copy(
+        update={"funds": funds, **{name: getattr(standing[-1], name) for name in names}}
+    )
+
+
+def latest_final(connection: sqlite3.Connection, view: View, result: Result) -> Result:
+    """Return the last final result that tells how a trade stands, from `result` on."""
+    later = [one for one in _later_results(connection, view, result, also="final") if _tells_status(one)]
+    return later[-1] if later else result
+
+
+def _later_results(connection: sqlite3.Connection, view: View, result: Result, *, also: str) -> list[Result]:
+    """List the later results of a trade, also under the id that it got when its halves were paired."""
+    half = view(half_key(result.trade))
+    other = half.other if isinstance(half, Half) else None
+    rows = each(connection, _LATER, result.trade, other, result.position, also)
+    return [one for (text,) in rows if isinstance(one := OUTCOME.validate_json(text), Result)]
+
+
+def _tells_status(result: Result) -> bool:
+    """Return whether a result tells how block and funds stand, and not only of a request."""
+    return not result.requests and result.change is None

@@ -1,0 +1,179 @@
+"""Client messages that an internal error has kept from being processed: set aside, and read again later."""
+
+import sqlite3
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import closing, suppress
+from typing import Final, NamedTuple
+
+from adapters.format import Decoded
+from adapters.mapping.mapping import Read
+from adapters.mapping.parts import own_reference
+from canonical.problems import Problem, Rule
+from canonical.submission import Submission
+from node.clients.client import Client
+from node.clients.parsing import Item, Parser, Ready, UnresolvedMessage, refuse_valid_message, sources_in
+from node.clients.refusals import DirectReply, refusal
+from node.history.fate import Fate
+from node.inbound.plain import Plain
+from node.inbound.stored import StoredArrival
+from node.store.sealed_days import SealedDays
+from node.store.set_aside import WorkItem, WorkKind, find_state, list_queued, mark_queued, remove
+from node.store.store import each
+
+INTERNAL_ERROR: Final = Problem(
+    field="message",
+    rule=Rule.UNAVAILABLE,
+    text=(
+        "this message could not be processed because of an internal error at the service provider, which "
+        "has kept it and will process it once the error is fixed. If you send it again, keep its reference"
+    ),
+)
+SUPERSEDED: Final = Problem(
+    field="reference",
+    rule=Rule.DUPLICATE,
+    text=(
+        "this message was kept after an internal error, and is not processed now: you have sent its "
+        "reference again, or have corrected or cancelled it since"
+    ),
+)
+_WHOLE_ARRIVAL: Final = "all"
+
+_NAMING: Final = ("reference", "replaces", "cancels")
+_ON_LEDGER_LATER: Final = """
+    SELECT 1 FROM reference JOIN said USING (position) JOIN submission USING (source)
+    WHERE reference.reference = ? AND reference.sender = ? AND submission.raw > ? LIMIT 1
+"""
+_MENTIONING: Final = """
+    SELECT id, digest, bytes FROM raw WHERE id >= ?1 AND +client = ?2
+    AND (id = ?1 OR state <> 'stored') AND instr(bytes, ?3) ORDER BY id
+"""
+
+
+class FailedMessage(NamedTuple):
+    """A native message that could not be processed, and what its client is told.
+
+    is_whole: the arrival could not even be split into messages.
+    """
+
+    source: str
+    error: Exception
+    reply: DirectReply
+    is_whole: bool = False
+
+
+def read_one_by_one(parser: Parser, client: Client, raw: StoredArrival) -> Iterator[Item | FailedMessage]:
+    """Read an arrival so that an exception costs only the message that causes it."""
+    try:
+        messages = sources_in(client, raw.digest, raw.raw)
+    except Exception as error:  # noqa: BLE001 - the caller sets it aside with an alarm
+        yield failed_unread(client, raw.digest, error)._replace(is_whole=True)
+        return
+    for decoded, source in messages:
+        try:
+            yield from parser.items_of_message(client, decoded, source)
+        except Exception as error:  # noqa: BLE001 - as above
+            name = client.mapping_name(decoded.message) or ""
+            yield failed_item(client, UnresolvedMessage(name, decoded, source), source, error)
+
+
+def failed_item(client: Client, item: object, source: str, error: Exception) -> FailedMessage:
+    """Return the failure of a message, with a reply that names it as well as that is possible."""
+    with suppress(Exception):  # the same bug may be in the way of the reply
+        match item:
+            case Plain():
+                return failed_item(client, item.ready(), source, error)
+            case Ready():
+                return FailedMessage(source, error, refuse_valid_message(client, item, INTERNAL_ERROR))
+            case UnresolvedMessage(name=name, decoded=decoded) if not client.format.unmapped:
+                said = Read((), (), own_reference(client.mapping(name), decoded), None, ())
+                reply = refusal(client, name, said, source, client.echo(name, decoded), (INTERNAL_ERROR,))
+                return FailedMessage(source, error, reply)
+    return failed_unread(client, source, error)
+
+
+def failed_unread(client: Client, source: str, error: Exception) -> FailedMessage:
+    """Return the failure of a message of which nothing is known."""
+    name, said = next(iter(client.settings.reads.values()), ""), Read((), (), "", None, ())
+    return FailedMessage(
+        source, error, refusal(client, name, said, source, {}, (INTERNAL_ERROR,), unread=True)
+    )
+
+
+def work_item(client: Client, raw: int, failed: FailedMessage) -> WorkItem:
+    """Describe a failed message of arrival `raw` for a retry."""
+    return WorkItem(
+        WorkKind.MESSAGE,
+        key=f"{raw}/{failed.source}",
+        subject=f"processing a message in raw:{raw} of client {client.name}",
+        institution=client.institution.lei,
+        client=client.name,
+        source=failed.source,
+        detail=_WHOLE_ARRIVAL if failed.is_whole else "",
+    )
+
+
+def queue_retry(connection: sqlite3.Connection, item: WorkItem) -> None:
+    """Have a message that was set aside read again, unless the same bytes have been processed since."""
+    query = "SELECT 1 FROM submission WHERE source = ? AND client = ? AND fate <> ?"
+    if each(connection, query, item.source, item.client, Fate.ANSWERED):
+        remove(connection, item)
+        return
+    raw = _arrival_of(item)
+    for (key,) in each(connection, "SELECT sealed_key FROM raw WHERE id = ? AND sealed_key IS NOT NULL", raw):
+        with closing(SealedDays(connection)) as days:
+            row = (days.content("raw", raw, key), raw)
+        connection.execute("UPDATE raw SET bytes = ?, sealed_key = NULL WHERE id = ?", row)
+    connection.execute("UPDATE raw SET state = 'stored' WHERE id = ?", (raw,))
+    mark_queued(connection, item)
+
+
+def take_retries(connection: sqlite3.Connection, raws: Sequence[int]) -> dict[int, set[str] | None]:
+    """Remove the queued retries of some arrivals, and return the sources to process; None stands for all."""
+    found: dict[int, set[str] | None] = {}
+    for item in list_queued(connection):
+        if (raw := _arrival_of(item)) in raws:
+            remove(connection, item)
+            sources = found.setdefault(raw, None if item.detail == _WHOLE_ARRIVAL else set())
+            if sources is not None:
+                sources.add(item.source)
+    return found
+
+
+def is_superseded(
+    connection: sqlite3.Connection,
+    client: Client,
+    raw: int,
+    submission: Submission,
+    retried: Collection[str] | None,
+) -> bool:
+    """Return whether a message that came after a retried one has repeated, corrected or cancelled it.
+
+    retried: the sources of arrival `raw` that are retried with it; None stands for all.
+    """
+    reference, is_later = submission.messages[0].reference, False
+    if each(connection, _ON_LEDGER_LATER, reference, submission.sender, raw):
+        return True
+    for number, digest, content in each(connection, _MENTIONING, raw, client.name, reference.encode()):
+        for decoded, source in sources_in(client, digest, content):
+            if number == raw and (retried is None or source in retried or not is_later):
+                is_later = is_later or source == submission.source
+            elif reference in _references_in(client, decoded, source):
+                if not find_state(connection, WorkItem(WorkKind.MESSAGE, f"{number}/{source}", "")):
+                    return True
+    return False
+
+
+def _references_in(client: Client, decoded: Decoded, source: str) -> list[object]:
+    """List what a native message calls itself, and what it replaces or cancels."""
+    name = client.mapping_name(decoded.message)
+    if name is None:
+        return []
+    if client.format.unmapped:
+        messages = client.read(name, (decoded,), client.given(None, source)).messages
+        return [getattr(message, field, None) for message in messages for field in _NAMING]
+    rules = (rule for rule in client.mapping(name).field if rule.reads and rule.to[0] in _NAMING)
+    return [rule.looked_up(decoded.fields) for rule in rules]
+
+
+def _arrival_of(item: WorkItem) -> int:
+    return int(item.key.partition("/")[0])

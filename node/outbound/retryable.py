@@ -1,0 +1,148 @@
+"""Replies and copies, queued so that they can be written again from the store if writing them fails."""
+
+import sqlite3
+from collections.abc import Mapping
+from functools import partial
+from typing import NamedTuple
+
+from pydantic import BaseModel, TypeAdapter
+
+from canonical.answer import Answer
+from canonical.encoding import canonical_bytes
+from canonical.message import Message
+from canonical.submission import SUBMISSION, Submission
+from node.clients.client import Client
+from node.outbound.deliveries import Deliveries
+from node.outbound.earlier_messages import Waited, nothing_waited
+from node.store.set_aside import WorkItem, WorkKind, list_failed_for, set_aside
+
+
+class _Reply(BaseModel, defer_build=True):
+    """An answer that needs no ledger, with the mapping and the repeated fields that it is written with."""
+
+    mapping: str
+    echo: Mapping[str, str]
+    answer: Answer
+
+
+class Copies(NamedTuple):
+    """Messages that one institution gets copies of.
+
+    source: of the raw message that said them. position: of the entry that lets the institution see them.
+    asks: they only request a change of an agreed trade.
+    """
+
+    institution: str
+    messages: tuple[Message, ...]
+    source: str
+    position: int
+    asks: bool = False
+
+
+_COPIES: TypeAdapter[Copies] = TypeAdapter(Copies, config={"defer_build": True})
+
+
+class OutOfOrderError(Exception):
+    """The copy of a correction or cancellation must wait for the copy of the original."""
+
+
+def queue_reply(
+    connection: sqlite3.Connection,
+    deliveries: Deliveries,
+    client: Client,
+    mapping: str,
+    answer: Answer,
+    echo: Mapping[str, str],
+) -> None:
+    """Queue an answer that needs no ledger, such as a rejection."""
+
+    def item() -> WorkItem:
+        source = answer.to[0].raw
+        return WorkItem(
+            WorkKind.REPLY,
+            key=f"{answer.id}/{client.name}",
+            subject=f"writing the reply to message {source} of client {client.name}",
+            institution=client.institution.lei,
+            client=client.name,
+            source=source,
+            detail=_Reply(mapping=mapping, echo=echo, answer=answer).model_dump_json(exclude_none=True),
+        )
+
+    queue = partial(deliveries.queue_written, connection, client, mapping, answer, echo)
+    deliveries.attempt(connection, item, queue)
+
+
+def retry_reply(
+    connection: sqlite3.Connection, deliveries: Deliveries, client: Client, item: WorkItem
+) -> None:
+    """Queue a reply that was set aside."""
+    reply = _Reply.model_validate_json(item.detail)
+    queue_reply(connection, deliveries, client, reply.mapping, reply.answer, reply.echo)
+
+
+def queue_copies(
+    connection: sqlite3.Connection, deliveries: Deliveries, copies: Copies, waited: Waited = nothing_waited
+) -> None:
+    """Queue copies of the counterparty's messages. waited: see Deliveries.queue_copies."""
+    lei, item = copies.institution, partial(_copies_item, copies)
+    if _follows_failed_copy(connection, copies):
+        set_aside(connection, item(), OutOfOrderError("the copy of the original is undelivered"))
+        return
+    queue = partial(deliveries.queue_copies, connection, lei, copies.messages, copies.source, waited)
+    deliveries.attempt(connection, item, partial(queue, asks=copies.asks))
+
+
+def queue_staff_copies(
+    connection: sqlite3.Connection, deliveries: Deliveries, submission: Submission, position: int
+) -> None:
+    """Queue copies of what an institution's own staff have sent, for its systems."""
+
+    def item() -> WorkItem:
+        return WorkItem(
+            WorkKind.COPY,
+            key=f"staff/{position}",
+            subject=f"writing the sender's copy of position:{position}",
+            institution=submission.sender,
+            source=submission.source,
+            position=position,
+            detail=canonical_bytes(submission).decode(),
+        )
+
+    deliveries.attempt(connection, item, partial(deliveries.queue_copies_of_staff, connection, submission))
+
+
+def retry_copies(connection: sqlite3.Connection, deliveries: Deliveries, item: WorkItem) -> None:
+    """Queue copies that were set aside."""
+    if item.key.startswith("staff/"):
+        queue_staff_copies(connection, deliveries, SUBMISSION.validate_json(item.detail), item.position or 0)
+    else:
+        queue_copies(connection, deliveries, _COPIES.validate_json(item.detail))
+
+
+def _copies_item(copies: Copies) -> WorkItem:
+    return WorkItem(
+        WorkKind.COPY,
+        key=f"{copies.position}/{copies.source}/{copies.institution}",
+        subject=f"writing the counterparty's copy of position:{copies.position}",
+        institution=copies.institution,
+        source=copies.source,
+        position=copies.position,
+        detail=_COPIES.dump_json(copies, exclude_none=True).decode(),
+    )
+
+
+def _follows_failed_copy(connection: sqlite3.Connection, copies: Copies) -> bool:
+    """Return whether messages replace or cancel one whose copy is set aside."""
+    named = {
+        name for one in copies.messages for name in (one.replaces, getattr(one, "cancels", None)) if name
+    }
+    if not named:
+        return False
+    failed = (one.item for one in list_failed_for(connection, copies.institution))
+    earlier = (
+        _COPIES.validate_json(item.detail)
+        for item in failed
+        if item.kind is WorkKind.COPY and not item.key.startswith("staff/")
+        if (item.position or 0) < copies.position
+    )
+    return any(message.reference in named for one in earlier for message in one.messages)

@@ -1,0 +1,32 @@
+"""Sets aside a ledger entry that raises an exception, where nothing that is attested rests on it."""
+
+import sqlite3
+from collections.abc import Callable
+
+from adapters.errors import YakujoError
+from node.ledger.entry import EntryKind
+from node.sealing.sealing import SealingError
+from node.store.set_aside import WorkItem, WorkKind, savepoint, set_aside
+
+_SELF_CONTAINED = {
+    EntryKind.WORD: "a note",
+    EntryKind.DEED: "a person's action",
+    EntryKind.CUSTODIAN: "a custodian's answer",
+}
+
+
+def apply_or_set_aside(
+    connection: sqlite3.Connection, kind: EntryKind, position: int, apply: Callable[[], None]
+) -> None:
+    """Call `apply` for a sealed entry. Errors of keys and of the store pass, as do those of other kinds."""
+    if kind not in _SELF_CONTAINED:
+        apply()
+        return
+    try:
+        with savepoint(connection):
+            apply()
+    except (SealingError, YakujoError):
+        raise
+    except Exception as error:  # noqa: BLE001 - it is set aside with an alarm
+        subject = f"applying {_SELF_CONTAINED[kind]} at position:{position}"
+        set_aside(connection, WorkItem(WorkKind.ENTRY, str(position), subject, position=position), error)
