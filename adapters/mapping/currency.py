@@ -5,6 +5,9 @@ from functools import cached_property
 from adapters.mapping.paths import Getter, getter, parse_path
 from adapters.mapping.places import AnyPlaces, Rule
 
+OF_OTHER_PARTS = "@currency of other parts"
+"""Given with a message that states no currency, where another message of the same trade does."""
+
 
 class CurrencyRule(Rule):
     """The currency of all prices and amounts without one of their own. at: the first that has one counts."""

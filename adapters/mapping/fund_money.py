@@ -4,6 +4,7 @@ from decimal import Decimal
 from typing import Any
 
 from canonical.amounts import Charge, plain
+from canonical.settlement.instruction import Movement
 from canonical.trade import FundFigures, Side
 
 
@@ -35,7 +36,13 @@ def size(value: Any, _: object) -> str:
 
 
 def flow(value: Any, _: object) -> str:
-    """Whether a fund pays its net amount or receives it: after a small sale it may pay."""
-    [fund] = value["funds"]
-    pays = (value["terms"]["side"] == Side.BUY) is (fund["net"]["amount"] >= 0)
-    return "pays" if pays else "receives"
+    """Whether a fund pays its net amount or receives it: after a small sale it may pay.
+
+    Of a settlement instruction: whether the firm that instructs does.
+    """
+    if "movement" in value:
+        buys, net = value["movement"] == Movement.RECEIVE, value["net"]
+    else:
+        [fund] = value["funds"]
+        buys, net = value["terms"]["side"] == Side.BUY, fund["net"]
+    return "pays" if buys is (net["amount"] >= 0) else "receives"

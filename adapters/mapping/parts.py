@@ -6,11 +6,13 @@ from collections.abc import Set as AbstractSet
 from decimal import Decimal
 
 from adapters.format import Decoded
+from adapters.mapping.currency import OF_OTHER_PARTS
 from adapters.mapping.paths import first, getter, parse_path, put
 from adapters.mapping.read import FIELD_CHARACTERS_MAX, Given, MessageReading, ValueOrigin, read_one
 from adapters.mapping.rules import HERE, MappingFile, PartsRule
 from adapters.mapping.shared_values import tell_once
 from canonical.amounts import total
+from canonical.currencies import MINOR_UNITS
 from canonical.problems import Problem, Rule, shortened
 
 _OF_EACH = ("block", "broker", "investor")  # in a message about a fund the first one has the fund's figures
@@ -31,6 +33,9 @@ def gather(
     wanted: names of the canonical fields that matter. traced: note where each value came from; only then are
     problems told at the right places.
     """
+    stated = (mapping.currency.get(part.fields) for part in parts) if len(parts) > 1 else ()
+    if currency := next((one for one in stated if isinstance(one, str) and one in MINOR_UNITS), None):
+        given = {**given, OF_OTHER_PARTS: currency}
     whole, *others = (read_one(mapping, part, given, wanted, traced=traced) for part in parts)
     if not others:
         return whole

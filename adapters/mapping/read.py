@@ -14,6 +14,7 @@ from typing import Any
 
 from adapters.format import Decoded
 from adapters.mapping.converters import NO_TEXT, ConversionError, Options, texts_in
+from adapters.mapping.currency import OF_OTHER_PARTS
 from adapters.mapping.objections import doubted
 from adapters.mapping.paths import Found, Tree, find, first, put
 from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, MappingFile
@@ -100,7 +101,7 @@ def read_one(
     fields: Tree = {**decoded.fields, **given}
     scope = Scope(line=decoded.line)
     at, otherwise = mapping.currency.at, mapping.currency.default
-    said = mapping.currency.get(fields)
+    said = mapping.currency.get(fields) or given.get(OF_OTHER_PARTS)
     reading.options = Options(currency=_currency(reading, said, at[0] if at else "", scope, otherwise))
     _read_fields(reading, mapping.field, fields, reading.document, scope)
     for group in mapping.group:

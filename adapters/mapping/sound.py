@@ -9,6 +9,7 @@ from typing import Any
 
 from adapters.format import Fields, FieldsOfShape
 from adapters.mapping.converters import Options
+from adapters.mapping.currency import OF_OTHER_PARTS
 from adapters.mapping.paths import Path, Tree
 from adapters.mapping.plan import SHAPES_KEPT_MAX, Plan, plan_of, shape_of
 from adapters.mapping.rules import HERE, PARENT, GroupRule, Level, MappingFile
@@ -20,7 +21,7 @@ def sound_document(
 ) -> Tree:
     """What the rules of `mapping` read in `native` and `given`, as far as `wanted` goes."""
     fields: Tree = {**native, **given}
-    said = mapping.currency.get(fields)
+    said = mapping.currency.get(fields) or given.get(OF_OTHER_PARTS)
     if said and not isinstance(said, str):
         raise UnsoundError
     options = in_currency(said or mapping.currency.default)

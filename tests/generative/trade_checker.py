@@ -99,12 +99,7 @@ class TradeChecker:
         """Two ordinary first messages with the same figures must match."""
         statements = [_fitted(step, self._parties[step.role]) for step in steps if step.action == "new"]
         if len(statements) == 2 and steps[0].role != steps[1].role and all(map(_is_ordinary, statements)):
-            lacks_currency = any(  # the head of an ISO 20022 bond trade without an amount is read as in yen
-                format_of(self._parties[step.role].client) == "iso20022" and each.is_bond
-                for step, each in zip(steps, statements, strict=True)
-                if each.currency != "JPY" and each.absent & {"gross", "block_gross"}
-            )
-            if not lacks_currency and not any(each.absent & {"amounts", "order"} for each in statements):
+            if not any(each.absent & {"amounts", "order"} for each in statements):
                 assert "agreed" in self.reached, "equal figures did not match"
 
     def _check_rejection(self, message):

@@ -115,6 +115,16 @@ def test_a_bond_is_instructed_by_its_face_amount(
         assert_valid(raw, standard)
 
 
+@pytest.mark.parametrize(("movement", "flow"), [(Movement.RECEIVE, "CRDT"), (Movement.DELIVER, "DBIT")])
+def test_a_negative_net_amount_is_paid_the_other_way(movement: Movement, flow: str):
+    """The charges of a small sale exceed its proceeds: the seller pays."""
+    told = instruction(movement)
+    told = replace(told, gross=None, net=replace(told.net, amount=Decimal(-5)))
+    [raw] = custodian_of("iso", {}).instruct(told)
+    amount = next(etree.fromstring(raw).iter("{*}SttlmAmt"))
+    assert (Decimal(amount.findtext("{*}Amt")), amount.findtext("{*}CdtDbtInd")) == (5, flow)
+
+
 def assert_valid(raw: bytes, standard: str) -> None:
     """By the standard's schema, where that is there."""
     if SCHEMAS.is_dir() and standard == "iso":
