@@ -30,7 +30,8 @@ def grouped(text: str) -> str:
     if not digits.lstrip("-").replace(".", "", 1).isdigit():
         return text
     whole, point, fraction = digits.partition(".")
-    return f"{int(whole):,}{point}{fraction}{' ' if currency else ''}{currency}"
+    sign = "-" if whole.startswith("-") else ""  # -0.5 has one, and -0 has none as a number
+    return f"{sign}{int(whole.lstrip('-')):,}{point}{fraction}{' ' if currency else ''}{currency}"
 
 
 def shown(cause: Cause) -> tuple[str, str]:

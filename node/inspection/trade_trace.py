@@ -36,7 +36,7 @@ from node.register.ledger_time import moment
 from node.register.stored import corrections_of
 from node.replica.replica import head
 from node.settlement.shown import settling
-from node.store.set_aside import WorkItem, WorkKind, list_failed
+from node.store.set_aside import WorkItem, WorkKind, list_dismissed, list_failed
 from node.store.store import each
 
 FOUND_BY_TEXT_MAX = 20
@@ -105,6 +105,9 @@ def _set_aside(
         if holds or item.trade in trades or item.source in sources:
             state = "on hold" if item.kind in (WorkKind.MATCHING, WorkKind.MESSAGE) else "undelivered"
             yield f"{state}: {item.subject} has failed, and waits for `yakujo retry` ({item.id})"
+    for item in list_dismissed(view.connection, WorkKind.INSTRUCTION):
+        if item.trade in trades:
+            yield f"dismissed: {item.subject} has failed, and people instruct the custodian by hand"
 
 
 def _settling(view: View, trade: str) -> Iterator[SettlingFund]:

@@ -51,7 +51,10 @@ class Due:
         if isinstance(written, Exception):
             if self.work is None:
                 raise written
-            set_aside(connection, self.work(), written)
+            item = self.work()
+            if not item.client:
+                item = item._replace(client=self.client, subject=f"{item.subject} for client {self.client}")
+            set_aside(connection, item, written)
             return
         told = now if self.is_past and (kind == COPY or outcome) else None
         told = held_back_at(now) if self.is_silent else told

@@ -1,7 +1,7 @@
 """Replies and copies, queued so that they can be written again from the store if writing them fails."""
 
 import sqlite3
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import NamedTuple
 
@@ -14,7 +14,8 @@ from canonical.submission import SUBMISSION, Submission
 from node.clients.client import Client
 from node.outbound.deliveries import Deliveries
 from node.outbound.earlier_messages import Waited, nothing_waited
-from node.store.set_aside import WorkItem, WorkKind, list_failed_for, set_aside
+from node.store.set_aside import WorkItem, WorkKind, list_failed_for, remove
+from node.store.store import each
 
 
 class _Reply(BaseModel, defer_build=True):
@@ -40,10 +41,6 @@ class Copies(NamedTuple):
 
 
 _COPIES: TypeAdapter[Copies] = TypeAdapter(Copies, config={"defer_build": True})
-
-
-class OutOfOrderError(Exception):
-    """The copy of a correction or cancellation must wait for the copy of the original."""
 
 
 def queue_reply(
@@ -84,12 +81,22 @@ def queue_copies(
     connection: sqlite3.Connection, deliveries: Deliveries, copies: Copies, waited: Waited = nothing_waited
 ) -> None:
     """Queue copies of the counterparty's messages. waited: see Deliveries.queue_copies."""
-    lei, item = copies.institution, partial(_copies_item, copies)
-    if _follows_failed_copy(connection, copies):
-        set_aside(connection, item(), OutOfOrderError("the copy of the original is undelivered"))
-        return
+    for item, earlier in _failed_originals(connection, copies):
+        # The original must not follow what corrects or cancels it: it goes out now, or never.
+        remove(connection, item)
+        _attempt_copies(connection, deliveries, earlier, nothing_waited)
+        remove(connection, item)
+    _attempt_copies(connection, deliveries, copies, waited)
+
+
+def _attempt_copies(
+    connection: sqlite3.Connection, deliveries: Deliveries, copies: Copies, waited: Waited
+) -> None:
+    lei = copies.institution
     queue = partial(deliveries.queue_copies, connection, lei, copies.messages, copies.source, waited)
-    deliveries.attempt(connection, item, partial(queue, asks=copies.asks))
+    deliveries.attempt(
+        connection, partial(_copies_item, connection, copies), partial(queue, asks=copies.asks)
+    )
 
 
 def queue_staff_copies(
@@ -119,30 +126,30 @@ def retry_copies(connection: sqlite3.Connection, deliveries: Deliveries, item: W
         queue_copies(connection, deliveries, _COPIES.validate_json(item.detail))
 
 
-def _copies_item(copies: Copies) -> WorkItem:
+def _copies_item(connection: sqlite3.Connection, copies: Copies) -> WorkItem:
+    query = "SELECT trade FROM outcome WHERE position = ? AND trade IS NOT NULL LIMIT 1"
+    trade = next((trade for (trade,) in each(connection, query, copies.position)), "")
+    about = f" in trade {trade}" if trade else ""
     return WorkItem(
         WorkKind.COPY,
         key=f"{copies.position}/{copies.source}/{copies.institution}",
-        subject=f"writing the counterparty's copy of position:{copies.position}",
+        subject=f"writing a copy of position:{copies.position}{about}",
         institution=copies.institution,
+        trade=trade,
         source=copies.source,
         position=copies.position,
         detail=_COPIES.dump_json(copies, exclude_none=True).decode(),
     )
 
 
-def _follows_failed_copy(connection: sqlite3.Connection, copies: Copies) -> bool:
-    """Return whether messages replace or cancel one whose copy is set aside."""
+def _failed_originals(connection: sqlite3.Connection, copies: Copies) -> Iterator[tuple[WorkItem, Copies]]:
+    """Yield the copies that are set aside, of the messages that these replace or cancel."""
     named = {
         name for one in copies.messages for name in (one.replaces, getattr(one, "cancels", None)) if name
     }
-    if not named:
-        return False
-    failed = (one.item for one in list_failed_for(connection, copies.institution))
-    earlier = (
-        _COPIES.validate_json(item.detail)
-        for item in failed
-        if item.kind is WorkKind.COPY and not item.key.startswith("staff/")
-        if (item.position or 0) < copies.position
-    )
-    return any(message.reference in named for one in earlier for message in one.messages)
+    for item, *_ in list_failed_for(connection, copies.institution) if named and not copies.asks else ():
+        is_earlier = (item.position or 0) < copies.position
+        if item.kind is WorkKind.COPY and not item.key.startswith("staff/") and is_earlier:
+            earlier = _COPIES.validate_json(item.detail)
+            if any(message.reference in named for message in earlier.messages):
+                yield item, earlier

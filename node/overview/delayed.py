@@ -1,13 +1,15 @@
 """Work for an institution that an error has set aside at its service provider, as its staff read it."""
 
 from collections.abc import Iterator, Sequence
+from datetime import date, timedelta
 from typing import Final, NamedTuple
 
 from canonical.amounts import plain
 from node.inspection.said_at import said_at
 from node.inspection.view import View
 from node.overview.today import Acts, OpenCause, OpenRow, Words
-from node.store.set_aside import WorkItem, WorkKind, list_failed_for
+from node.store.set_aside import WorkItem, WorkKind, list_dismissed, list_failed_for
+from node.store.store import each
 from node.trade_index.listing import trade_in_store
 
 
@@ -49,28 +51,51 @@ _MATCHING: Final = _Delay(
         "エラーの解消後に順番どおり照合されます。再送は不要です。",
     ),
 )
+_BY_HAND: Final = _Delay(
+    "by-hand",
+    Words(en="A trade that is instructed by hand has changed", ja="手作業で指図する約定が変更されました"),
+    Words(
+        en="Your service provider sends nothing for it. Tell your custodian of the change or cancellation.",
+        ja="サービスプロバイダーからは送信されません。変更・取消をカストディアンに連絡してください。",
+    ),
+)
 _DELAYS: Final = {
     WorkKind.INSTRUCTION: _INSTRUCTION,
     WorkKind.MATCHING: _MATCHING,
     **dict.fromkeys((WorkKind.ANSWER, WorkKind.REPLY, WorkKind.COPY, WorkKind.THIRD_PARTY), _ANSWER),
 }
 _PROVIDER: Final = Words(en="your service provider", ja="サービスプロバイダー")
+_YOU: Final = Words(en="you", ja="貴社")
+_ASK: Final = Words(en="Check what your custodian holds.", ja="カストディアンの指図状況を確認してください。")
+_SHOWN_AFTER_SETTLEMENT: Final = timedelta(days=10)
+_CHANGED: Final = """
+    SELECT 1 FROM outcome WHERE trade = ? AND position > ? AND status IN ('MAGR', 'CANC', 'CANA')
+    AND json_extract(outcome, '$.change') IS NULL AND NOT IFNULL(json_array_length(outcome, '$.requests'), 0)
+"""
 
 
-def list_delays(view: View, institution: str, rows_max: int) -> tuple[OpenCause, ...]:
-    """List what is set aside for an institution, of any day: one cause for each kind and counterparty."""
+def list_delays(view: View, institution: str, day: date, rows_max: int) -> tuple[OpenCause, ...]:
+    """List what is set aside for an institution as of `day`: one cause for each kind and counterparty."""
     groups: dict[tuple[str, str], list[WorkItem]] = {}
     for item, *_ in list_failed_for(view.connection, institution):
         if item.kind in _DELAYS:  # a message that is set aside stands among the rejected ones
             groups.setdefault((_DELAYS[item.kind].key, item.institution), []).append(item)
-    return tuple(_cause(view, institution, items, rows_max) for items in groups.values())
+    found = [_cause(view, institution, _DELAYS[items[0].kind], items, rows_max) for items in groups.values()]
+    if changed := list(_changed_by_hand(view, institution, day - _SHOWN_AFTER_SETTLEMENT)):
+        cause = _cause(view, institution, _BY_HAND, changed, rows_max)
+        found.append(cause.model_copy(update={"acts": Acts.YOU, "whose": _YOU, "step": _ASK}))
+    return tuple(found)
 
 
 def describe_delay(view: View, institution: str, trade: str, counterparty: str) -> Words | None:
     """Say what of one trade is undelivered or on hold; None if nothing is."""
     items = (one.item for one in list_failed_for(view.connection, institution))
     own = (item for item in items if trade == item.trade or counterparty in item.institution)
-    delays = {_DELAYS[item.kind].key: _DELAYS[item.kind] for item in own if item.kind in _DELAYS}.values()
+    delays = list(
+        {_DELAYS[item.kind].key: _DELAYS[item.kind] for item in own if item.kind in _DELAYS}.values()
+    )
+    if any(item.trade == trade for item in _changed_by_hand(view, institution, date.min)):
+        delays.append(_BY_HAND)
     if not delays:
         return None
     return Words(
@@ -79,8 +104,18 @@ def describe_delay(view: View, institution: str, trade: str, counterparty: str) 
     )
 
 
-def _cause(view: View, institution: str, items: Sequence[WorkItem], rows_max: int) -> OpenCause:
-    delay = _DELAYS[items[0].kind]
+def _changed_by_hand(view: View, institution: str, first_day: date) -> Iterator[WorkItem]:
+    """Yield the dismissed instructions whose trades have changed since, and settle from `first_day` on."""
+    for item in list_dismissed(view.connection, WorkKind.INSTRUCTION):
+        if item.institution == institution and each(view.connection, _CHANGED, item.trade, item.position):
+            trade = trade_in_store(view.connection, item.trade)
+            if trade is not None and trade.settlement_date >= first_day:
+                yield item
+
+
+def _cause(
+    view: View, institution: str, delay: _Delay, items: Sequence[WorkItem], rows_max: int
+) -> OpenCause:
     other = next((lei for lei in items[0].institution.split() if lei != institution), institution)
     trades = list(dict.fromkeys(item.trade for item in items if item.trade))
     name = "" if other == institution else view.name_of(other)

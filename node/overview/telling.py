@@ -88,7 +88,7 @@ def today(
             complete_from=filled.complete_from,
             settlement=_settlement(view, index, reader, institution, asked, rows_max),
             rejected=_rejected(known, view, institution, (asked, index.latest_day(institution, now)), trades),
-            delayed=list_delays(view, institution, rows_max),
+            delayed=list_delays(view, institution, asked, rows_max),
         )
 
 

@@ -127,6 +127,12 @@ def list_failed_for(connection: sqlite3.Connection, institution: str) -> list[Fa
     return [_parse(row) for row in each(connection, query, institution)]
 
 
+def list_dismissed(connection: sqlite3.Connection, kind: WorkKind) -> list[WorkItem]:
+    """List the items of a kind that an operator has dismissed, the oldest first."""
+    query = f"{_SELECT} WHERE state = 'dismissed' AND kind = ? ORDER BY rowid"
+    return [_parse(row).item for row in each(connection, query, kind)]
+
+
 def list_queued(connection: sqlite3.Connection) -> list[WorkItem]:
     """List the messages that are being read again."""
     return [_parse(row).item for row in each(connection, f"{_SELECT} WHERE state = 'queued'")]

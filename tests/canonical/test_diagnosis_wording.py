@@ -8,6 +8,7 @@ from random import Random
 from canonical.diagnosis import FundSides, Kind, diagnose
 from canonical.diagnosis.english import in_english
 from canonical.diagnosis.japanese import in_japanese
+from canonical.diagnosis.written import grouped
 from node.trials.bench.diagnosis_pairs import planted
 
 OPTIONAL = ("gross", "venue", "order_format")
@@ -62,3 +63,7 @@ def test_every_cause_has_a_sentence_in_both_languages():
             seen[cause.kind] += 1
             seen["computed alike"] += "computed alike" in english
     assert min(seen[kind] for kind in (*set(Kind) - {Kind.EXCHANGED}, "computed alike")) >= 5, seen
+
+
+def test_a_small_negative_figure_keeps_its_sign():
+    assert [grouped(text) for text in ("-0.5", "-1234.5 USD", "1234")] == ["-0.5", "-1,234.5 USD", "1,234"]

@@ -303,20 +303,18 @@ async def test_a_rejection_that_cannot_be_written_is_sent_later(
         assert b"check digit" in refusal.raw
 
 
-async def test_copies_that_cannot_be_written_keep_their_order(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-):
+async def test_a_late_copy_does_not_follow_its_cancellation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]})
     bug = Bug(monkeypatch, Client, "copy", lambda client, *_: client.name == "fix")
     async with running(scene):
         for raw in (report("B-1"), broker_cancellation("X-1", "B-1")):
             await scene.sp1.arrives("broker", raw)
             await scene.settled()
-        assert scene.sp2.link.sent == []
+        assert len(scene.sp2.link.sent) == 2
         bug.is_fixed = True
         await resumed(scene, "command", scene.sp2)
         copies = [one.raw.decode() for one in scene.sp2.link.sent]
-        assert found("\x01(?:666|71)=(.)", copies) == ["0", "0", "2", "2"]
+        assert found("\x01(?:666|71)=(.)", copies) == ["2", "2"]
 
 
 @pytest.mark.parametrize("how", ["command", "upgrade"])
@@ -357,6 +355,17 @@ async def test_a_dismissed_instruction_is_never_sent(scene: Scene, monkeypatch: 
         await retry(scene.sp2)
         await scene.settled()
         assert len(instructions(scene)) == 1
+        with seen(scene.sp2) as view:
+            assert trace(view, "A-1").set_aside[0].startswith("dismissed")
+            assert why(view, INVESTOR, "A-1", NOW).delayed is None
+        await scene.sp1.arrives("broker", broker_cancellation("X-1", "B-1"))
+        await scene.settled()
+        await scene.sp2.arrives("investor", file(block("A-1").replace("新規", "取消")))
+        await scene.settled()
+        with TradeIndex(scene.sp2.folder) as index, seen(scene.sp2) as view:
+            [cause] = today(view, index, INVESTOR, DAY, NOW).delayed
+            assert (cause.acts, cause.rows[0].reference) == ("you", "A-1")
+            assert "Tell your custodian" in why(view, INVESTOR, "A-1", NOW).delayed.en
 
 
 async def test_a_custodians_answer_that_fails_counts_later(scene: Scene, monkeypatch: pytest.MonkeyPatch):

@@ -31,6 +31,7 @@ SHARES_MIN = {"agreed": 0.2, "mismatched": 0.08, "rejected": 0.15, "instructed":
 """The share of all examples that must get so far: a test whose messages are all rejected proves nothing."""
 
 
+@pytest.mark.timeout(300 + 60 * MINUTES)
 @pytest.mark.parametrize("rules", RULES)
 def test_generated_trades(rules, tmp_path):
     seeds = SystemRandom() if HAS_NEW_SEEDS else Random(rules)

@@ -183,15 +183,15 @@ async def test_a_fault_in_reading_one_message_holds_up_no_other(
     scene: Scene, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ):
     """The client hears whose fault it is, the log says where without quoting, and the bytes are kept."""
-    true = Parser.steps
+    true, quoting = Parser._steps, "quotes 56910000"
 
     def faulty(self: Parser, *values: object) -> object:
         found = yield from true(self, *values)
-        if b"A-BAD" in values[2]:
-            raise KeyError("quotes 56910000")
+        if "A-BAD" in str(values[1]):
+            raise KeyError(quoting)
         return found
 
-    monkeypatch.setattr(Parser, "steps", faulty)
+    monkeypatch.setattr(Parser, "_steps", faulty)
     async with running(scene):
         await scene.sp2.arrives("investor", file(block("A-BAD")))
         await scene.sp2.arrives("investor", file(block("A-2")))
