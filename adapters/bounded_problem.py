@@ -11,13 +11,16 @@ _FIELD_CHARACTERS_MAX: Final = 256
 _TEXT_CHARACTERS_MAX: Final = 512
 
 
-def build_problem(*, field: str, value: str = "", rule: Rule, text: str, line: int | None = None) -> Problem:
+def build_problem(
+    *, field: str, value: str = "", rule: Rule, text: str, path: str = "", line: int | None = None
+) -> Problem:
     """Return the Problem, with each text cut to the length that it allows."""
     return Problem(
         field=_cut_middle(field, _FIELD_CHARACTERS_MAX),
         value=shortened(value),
         rule=rule,
         text=_cut_middle(text, _TEXT_CHARACTERS_MAX),
+        path=_cut_middle(path, _FIELD_CHARACTERS_MAX),
         line=line,
     )
 

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
+from adapters.bounded_problem import build_problem
 from adapters.format import Decoded
 from adapters.mapping.parts import gather
 from adapters.mapping.read import Given
@@ -79,4 +80,6 @@ def _told(error: ValidationError) -> Iterator[Problem]:
         place = ".".join(map(str, one["loc"]))
         missing = one["type"] == "missing"
         text = "missing: send it" if missing else one["msg"]
-        yield Problem(field=place, rule=Rule.REQUIRED if missing else Rule.MALFORMED, text=text, path=place)
+        yield build_problem(
+            field=place, rule=Rule.REQUIRED if missing else Rule.MALFORMED, text=text, path=place
+        )

@@ -7,6 +7,7 @@ from typing import Any
 from pydantic import ValidationError
 from pydantic_core import PydanticCustomError
 
+from adapters.bounded_problem import build_problem
 from adapters.mapping.paths import PRESENT, Tree
 from adapters.mapping.read import MessageReading, ValueOrigin
 from adapters.mapping.rules import HERE, FieldRule, Level, MappingFile
@@ -173,8 +174,8 @@ def problem_at(mapping: MappingFile, reading: MessageReading, place: str, rule: 
         native, advice = _would_stand(mapping, place)
         origin = ValueOrigin(native or mapping.message, "", reading.line)
         text = advice if advice and rule is Rule.REQUIRED else text
-    return Problem(
-        field=origin.field[:256],
+    return build_problem(
+        field=origin.field,
         value="" if rule is Rule.REQUIRED else shortened(origin.text),
         rule=rule,
         text=text,

@@ -14,10 +14,11 @@ from typing import cast
 
 from pydantic import TypeAdapter, ValidationError
 
+from adapters.bounded_problem import build_problem
 from adapters.format import Decoded
 from adapters.mapping.free_text import readable
 from adapters.mapping.layout_faults import faults_of, problem_at
-from adapters.mapping.material_fields import unread_material_fields
+from adapters.mapping.material_fields import unread_material_fields, without_consequences
 from adapters.mapping.objections import explained
 from adapters.mapping.parts import gather, is_head_of_several, matters, own_problems
 from adapters.mapping.paths import ABSENT, PRESENT, Tree, first, parse_path
@@ -131,11 +132,12 @@ def _read(
         messages = _messages(says, reading.document)
     if not messages:
         reading = gather(mapping, parts, given, wanted, traced=True)
-        reading.problems[:0] = unread_material_fields(mapping, kinds, parts, given, reading.problems)
+        unread = unread_material_fields(mapping, kinds, parts, given, reading.problems)
+        reading.problems[:0] = unread
         for found in _complete(mapping, reading.document, complete):
             problem = problem_at(mapping, reading, found.field, found.rule, found.text)
             reading.problems.append(problem.model_copy(update={"path": found.path}))
-        problems = _problems(mapping, kinds, reading, parts)
+        problems = without_consequences(_problems(mapping, kinds, reading, parts), unread)
         messages = () if problems else _messages(says, reading.document)
     document = reading.document
     return Read(messages, problems, reference_in(document), _trade_date(document), kinds, document)
@@ -317,7 +319,7 @@ def _nothing_said(mapping: MappingFile, head: Decoded) -> Iterator[Problem]:
     """
     if not mapping.says:
         text = f"nothing is read from {mapping.message}, which is only sent to you: send it no more"
-        yield Problem(
+        yield build_problem(
             field="message", value=mapping.message, rule=Rule.UNSUPPORTED, text=text, line=head.line
         )
         return
@@ -326,7 +328,7 @@ def _nothing_said(mapping: MappingFile, head: Decoded) -> Iterator[Problem]:
     for condition in [c for c in unmet if c.place not in fitting] or unmet[:1]:
         value = first(head.fields, parse_path(condition.place))
         codes = _listed(_handled(mapping, condition.place, head))
-        yield Problem(
+        yield build_problem(
             field=condition.place,
             value=shortened(value) if isinstance(value, str) else "",
             rule=Rule.UNSUPPORTED,

@@ -11,18 +11,19 @@ from decimal import Decimal
 from itertools import islice
 from typing import Any, Final
 
+from adapters.bounded_problem import build_problem
 from adapters.format import Decoded
 from adapters.mapping.converters import texts_in
 from adapters.mapping.field_classes import FieldClasses, MaterialFields, field_classes, overlaps
 from adapters.mapping.field_readers import FieldReader, field_readers, is_always_read
 from adapters.mapping.paths import PlaceCondition, Tree, all_getter, conditions_of, find, parse_path
-from adapters.mapping.read import FIELD_CHARACTERS_MAX, Given
+from adapters.mapping.read import Given
 from adapters.mapping.rules import PARENT, MappingFile
 from adapters.mapping.steps import currency_code
 from canonical.amounts import total
 from canonical.currencies import MINOR_UNITS
 from canonical.message import Kind
-from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
+from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 
 # Cancellations, affirmations and responses refer to a trade by its reference, and change none of its figures.
 _WITH_AMOUNTS: Final = frozenset((Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION))
@@ -31,6 +32,7 @@ _CURRENCY: Final = "@currency"
 _ANY: Final = "?"
 _NUMBER: Final = re.compile(r"[+-]?(?:[0-9]{1,20}\.?[0-9]{0,20}|\.[0-9]{1,20})")
 _NUMBERING: Final = re.compile(r"^part [0-9]+: |\[[0-9]+\]")
+_FUND: Final = re.compile(r"(part [0-9]+: )?(78\[[0-9]+\]/)?")
 
 Values = Callable[[Tree], list[Any]]
 
@@ -59,9 +61,9 @@ def unread_material_fields(
             prefix = f"part {number}: " if number > 1 else ""
             found = _report(mapping, suspects, {**part.fields, **given}, _topics(mapping, known))
             problems += (
-                Problem(
-                    field=(prefix + place)[:FIELD_CHARACTERS_MAX],
-                    value=shortened(texts_in(value)),
+                build_problem(
+                    field=prefix + place,
+                    value=texts_in(value),
                     rule=Rule.UNSUPPORTED,
                     text=cause,
                     line=part.line,
@@ -69,6 +71,27 @@ def unread_material_fields(
                 for place, value, cause in islice(found, PROBLEMS_PER_MESSAGE_MAX)
             )
     return problems[:PROBLEMS_PER_MESSAGE_MAX]
+
+
+def without_consequences(problems: Sequence[Problem], unread: Sequence[Problem]) -> tuple[Problem, ...]:
+    """Drop the problems that only follow from unread material fields, and would name a false cause.
+
+    A net amount does not add up without an unread charge, and the code of a loan is no unknown side.
+    """
+    fields = {each.field for each in unread}
+    funds = {_fund_of(each) for each in unread}
+    return tuple(
+        each
+        for each in problems
+        if not (each.rule is Rule.SUM and each.path.endswith(".net") and _fund_of(each) in funds)
+        and not (each.rule is Rule.UNKNOWN_CODE and each.field in fields)
+    )
+
+
+def _fund_of(problem: Problem) -> str:
+    """Return the part and the FIX account that a problem is in; empty for the first or only fund."""
+    found = _FUND.match(problem.field)
+    return found[0] if found else ""
 
 
 @dataclass(frozen=True, slots=True)

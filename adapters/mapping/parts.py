@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from collections.abc import Set as AbstractSet
 from decimal import Decimal
 
+from adapters.bounded_problem import build_problem
 from adapters.format import Decoded
 from adapters.mapping.currency import OF_OTHER_PARTS
 from adapters.mapping.paths import first, getter, parse_path, put
@@ -172,7 +173,9 @@ def _differing(
     wrong code for the side.
     """
     if whole.places is None or other.places is None:
-        yield Problem(field=name, rule=Rule.STRUCTURE, text="differs from the first part: read traced to see")
+        yield build_problem(
+            field=name, rule=Rule.STRUCTURE, text="differs from the first part: read traced to see"
+        )
         return
     for path in sorted({*whole.places, *other.places}):
         head, part = whole.places.get(path), other.places.get(path)
@@ -182,8 +185,8 @@ def _differing(
             place = part or head
             assert place is not None
             said = shortened(head.text) if head else "nothing"
-            yield Problem(
-                field=(shown + place.field)[:FIELD_CHARACTERS_MAX],
+            yield build_problem(
+                field=shown + place.field,
                 value=shortened(part.text) if part else "",
                 rule=Rule.STRUCTURE,
                 text=f"the first part has {said}: all parts of a trade must have the same value",

@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
+from adapters.bounded_problem import build_problem
 from adapters.format import Decoded
 from adapters.mapping.converters import NO_TEXT, ConversionError, Options, texts_in
 from adapters.mapping.currency import OF_OTHER_PARTS
@@ -21,7 +22,7 @@ from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, MappingFi
 from adapters.mapping.sound import list_at, sound_document
 from adapters.mapping.steps import NO_CURRENCY, UnsoundError, currency_code
 from canonical.currencies import MINOR_UNITS
-from canonical.problems import Problem, Rule, shortened
+from canonical.problems import Problem, Rule
 
 LINE = "@line"
 FIELD_CHARACTERS_MAX = 256  # of Problem.field
@@ -58,9 +59,9 @@ class MessageReading:
         self, scope: "Scope", native: str, canonical: str, rule: Rule, text: str, *, value: str = ""
     ) -> None:
         """Add a problem at a native place of `scope`."""
-        problem = Problem(
-            field=scope.placed(native)[:FIELD_CHARACTERS_MAX],
-            value=shortened(value),
+        problem = build_problem(
+            field=scope.placed(native),
+            value=value,
             rule=rule,
             text=text,
             path=(scope.canonical + canonical).replace("/", ".") if canonical else "",

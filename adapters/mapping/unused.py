@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator
 
+from adapters.bounded_problem import build_problem
 from adapters.format import Decoded
 from adapters.mapping.paths import Tree, parse_path
 from adapters.mapping.rules import HERE, PARENT, Level, MappingFile
-from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
+from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 
 _HEADER = "AppHdr"  # says who sent the message and when, nothing of the trade
 _TEXT = "not used here: it changes nothing about the trade"
@@ -19,7 +20,7 @@ def unused(mapping: MappingFile, decoded: Decoded) -> list[Problem]:
         if len(found) == PROBLEMS_PER_MESSAGE_MAX:
             break
         if not any(holder in used for holder in _holders(bare)):
-            problem = Problem(field=place[:256], value=shortened(text), rule=Rule.UNSUPPORTED, text=_TEXT)
+            problem = build_problem(field=place, value=text, rule=Rule.UNSUPPORTED, text=_TEXT)
             found.append(problem)
     return found
 

@@ -25,6 +25,7 @@ class KindStatement(Term):
     UNITS = "units"
     FACE_AMOUNT = "face_amount"  # with a price for one unit of it
     PERCENT_OF_FACE = "percent_of_face"
+    BOND_PER_UNIT = "bond_per_unit"  # a bond at a price per unit: by the piece, or in percent by mistake
     UNCLEAR = "unclear"  # such as a number of units at a price in percent
 
 
@@ -34,6 +35,7 @@ class KindDoubt(Term):
     UNSTATED = "unstated"  # there are signs of a bond, and neither message nor list tells the kind
     CONFLICT = "conflict"  # message and list disagree
     PRICE = "price"  # a face amount, at a price that looks like a percentage
+    PER_UNIT = "per_unit"  # a bond at a price per unit, and no list says that it is counted in units
     OVERDUE = "overdue"  # it was held beyond its settlement date, and may have been settled by hand
 
 
@@ -67,6 +69,16 @@ DOUBTS: Mapping[KindDoubt, tuple[tuple[str, str], tuple[str, str]]] = MappingPro
             (
                 "correct the trade with the price in percent, or have the list of securities corrected",
                 "単価を%と明示して約定を訂正するか、銘柄リストが誤りなら訂正を依頼してください",
+            ),
+        ),
+        KindDoubt.PER_UNIT: (
+            (
+                "your message describes a bond, but gives its price per unit and not in percent",
+                "貴社の電文は債券を示していますが、単価が額面に対する%ではなく1単位あたりです",
+            ),
+            (
+                "correct the trade with the price in percent, or have the security listed as units",
+                "単価を%と明示して約定を訂正するか、口数建ての銘柄として銘柄リストへの登録を依頼してください",
             ),
         ),
         KindDoubt.OVERDUE: (
@@ -115,6 +127,8 @@ def decide_quantity_type(
         return KindDoubt.PRICE if _unit_price(instruction) > limit else QuantityType.FACE_AMOUNT
     if listed:
         return QuantityType.UNITS
+    if evidence.own is KindStatement.BOND_PER_UNIT:
+        return KindDoubt.PER_UNIT
     is_unclear = stated is None and (instruction.has_interest or evidence.own is KindStatement.UNCLEAR)
     return KindDoubt.UNSTATED if is_unclear or evidence.other_says_face else QuantityType.UNITS
 

@@ -6,18 +6,20 @@ in percent where the mapping reads it so.
 """
 
 from collections.abc import Iterator, Sequence
-from decimal import Decimal, InvalidOperation
-from typing import Final
+from decimal import Decimal
+from typing import Final, NamedTuple
 
 from adapters.format import Decoded
-from adapters.mapping.paths import Tree, getter, parse_path
+from adapters.mapping.paths import Getter, Tree, getter, parse_path
 from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, Level, MappingFile
 from canonical.amounts import Price
 from canonical.message import Message
 from canonical.problems import Problem, Rule
 from canonical.settlement.quantity_type import FACE_PRICE_MAX, KindStatement
 from node.clients.defaults import PERCENT, PRICE_BY
+from node.clients.fix_amounts import confirms_price, positive_number
 from node.clients.minor_units import QUOTED_IN_MINOR_UNITS
+from node.clients.scale import FIXED_AMOUNT
 
 KIND: Final = "@kind"
 """The key of the statement in a submission's echo. Submissions of earlier releases have none."""
@@ -25,16 +27,19 @@ KIND: Final = "@kind"
 ASK_FOR_PRICE_TYPE: Final = "send 423=1 for a price in percent of the face amount, or 423=2 for one per unit"
 
 _FIX, _MT, _ISO = "fix", "swift_mt", "iso20022"
-_SECURITY_TYPES: Final = {  # FIX 167, versions 4.2 to 5.0 SP2
+_SECURITY_TYPES: Final = {  # FIX 167, versions 4.2 to 5.0 SP2, then the words that firms send instead
     True: (
         "ABS AMENDED AN BA BDN BN BOX BRADY BRIDGE CAMM CAN CB CD CL CMB CMBS CMO CN COFO COFP CORP CP CPP "
         "CTB DEFLTED DINP DN DUAL EUCD EUCORP EUCP EUFRN EUSOV EUSUPRA FAC FADN FHA FHL FN FRN GN GO GOVT "
         "IET LOFC LQN MATURED MBS MIO MPO MPP MPT MT MTN MUNI ONITE PEF PFAND PN PROV PZFJ RAN REPLACD "
         "RETIRED REV RVLV RVLVTRM SL SLQN SPCLA SPCLO SPCLT STN STRUCT SUPRA SWING TAN TAXA TB TBA TBILL "
         "TBOND TCAL TD TECP TERM TINT TIPS TLQN TMCP TNOTE TPRN TRAN UST USTB VRDN WITHDRN XCN XLINKD YANK "
-        "YCD ZOO"
+        "YCD ZOO "
+        "BILL BILLS BND BOND BONDS BUND CONVERTIBLEBOND CORPBOND CORPORATE CORPORATEBOND DEBENTURE DEBT FI "
+        "FIXEDINCOME GILT GILTS GOV GOVBOND GOVERNMENT GOVERNMENTBOND GOVTBOND JGB MUNICIPAL NOTE NOTES "
+        "SOVEREIGN TREASURY TREASURYBILL TREASURYBOND TREASURYNOTE"
     ),
-    False: "CS PS DR ETF MF WAR",
+    False: "CS PS DR ETF MF WAR ADR COMMON COMMONSTOCK EQ EQUITY GDR REIT SHARE SHARES STOCK",
 }
 _IS_DEBT: Final = {
     "167": {code: is_debt for is_debt, codes in _SECURITY_TYPES.items() for code in codes.split()},
@@ -43,6 +48,9 @@ _IS_DEBT: Final = {
 }
 """By FIX tag and code. The most precise tag stands first, and decides."""
 _COUPON_RATE, _PRICE_TYPE = "223", "423"
+_FIX_BOND_SIGNS: Final = ("541", "224", "236", "157", "158", "240", "873", "874")
+"""Maturity, coupon date, yield, days and rate of accrued interest, redemption, dated and accrual date."""
+_NO_DATE: Final = "9999"  # the year that some systems give a security without an end
 
 _MT_TYPES: Final = tuple(
     getter(parse_path(f"{place}/type"))
@@ -58,6 +66,33 @@ _ISO_IS_FACE: Final = tuple(
         ("OrgnlAndCurFace", True),
     )
 )
+
+
+class _UnitsEvidence(NamedTuple):
+    """The MT or ISO 20022 fields that put a quantity in units in doubt, and the amounts that settle it."""
+
+    classification: tuple[Getter, ...]
+    bond_signs: tuple[Getter, ...]
+    amounts: tuple[Getter, ...]
+
+
+def _getters(holders: str, places: str) -> tuple[Getter, ...]:
+    return tuple(getter(parse_path(f"{one}/{at}")) for one in holders.split() for at in places.split())
+
+
+_UNITS_EVIDENCE: Final = {
+    _MT: _UnitsEvidence(
+        _getters("CONFDET ORDRDET", "FIA/12CLAS/code FIA/12CLAS/text"),
+        _getters("CONFDET ORDRDET", "FIA/98MATU/date FIA/98COUP/date FIA/92INTR/rate FIA/92YTMR/rate"),
+        _getters("SETDET/AMT CONFDET", "19DEAL/amount 19SETT/amount"),
+    ),
+    _ISO: _UnitsEvidence(
+        _getters("FinInstrmAttrbts/ClssfctnTp", "ClssfctnFinInstrm AltrnClssfctn/Id"),
+        (*_getters("FinInstrmAttrbts", "MtrtyDt CpnDt IntrstRate"), *_getters("TradDtls", "NbOfDaysAcrd")),
+        _getters("TradDtls/GrssTradAmt SttlmAmt", "Amt"),
+    ),
+}
+_CFI_LENGTH: Final = 6
 _MULTIPLIERS: Final = {
     format_kind: tuple((place, getter(parse_path(place))) for place in places)
     for format_kind, places in {
@@ -82,16 +117,19 @@ def stated_kind(mapping: MappingFile, parts: Sequence[Decoded], messages: Sequen
 
 def _stated_in(mapping: MappingFile, fields: Tree, messages: Sequence[Message]) -> KindStatement:
     is_face = _is_face_amount(mapping.format, fields)
-    if _reads_percent(mapping, fields):
+    if reads_percent(mapping, fields):
         # A layout of a client's own may divide by 100 to turn pence into pounds.
         may_be_pence = mapping.format not in (_FIX, _MT, _ISO) and any(
             price.currency in QUOTED_IN_MINOR_UNITS for price in prices_in(messages)
         )
         return KindStatement.UNCLEAR if is_face is False or may_be_pence else KindStatement.PERCENT_OF_FACE
     if is_face is None:
-        return KindStatement.NONE
+        may_be_bond = mapping.format == _FIX and _fix_bond_sign(mapping, fields)
+        return KindStatement.UNCLEAR if may_be_bond and _are_face_prices(messages) else KindStatement.NONE
+    if not is_face and _may_be_bond_in_units(mapping.format, fields):
+        return KindStatement.BOND_PER_UNIT
     if is_face and mapping.format == _FIX and _PRICE_TYPE in fields and not _are_face_prices(messages):
-        return KindStatement.UNCLEAR  # some bonds are counted and priced by the piece
+        return KindStatement.BOND_PER_UNIT  # some bonds are counted and priced by the piece
     return KindStatement.FACE_AMOUNT if is_face else KindStatement.UNITS
 
 
@@ -109,13 +147,43 @@ def _is_face_amount(format_kind: str, fields: Tree) -> bool | None:
 def _fix_kind(fields: Tree) -> tuple[str, bool | None]:
     """Return the tag that tells the kind, and whether it says debt."""
     for tag, codes in _IS_DEBT.items():
-        code = fields.get(tag)
-        if isinstance(code, str) and (is_debt := codes.get(code[:1] if tag == "461" else code)) is not None:
-            return tag, is_debt
-    return (_COUPON_RATE, True) if _number(fields.get(_COUPON_RATE)) else ("", None)
+        if isinstance(code := fields.get(tag), str):
+            is_debt = codes.get(code[:1] if tag == "461" else _word(code))
+            if is_debt is not None:
+                return tag, is_debt
+    return (_COUPON_RATE, True) if positive_number(fields.get(_COUPON_RATE)) else ("", None)
 
 
-def _reads_percent(level: Level, native: Tree) -> bool:
+def _word(code: str) -> str:
+    return "".join(filter(str.isalnum, code)).upper()
+
+
+def _fix_bond_sign(mapping: MappingFile, fields: Tree) -> str:
+    """Return a tag that bonds have and shares do not; empty if there is none. A zero means "not set"."""
+    for level in (fields, *fields.get("552", ())):
+        for tag in _FIX_BOND_SIGNS if isinstance(level, dict) else ():
+            if _is_set(level.get(tag)) and tag not in mapping.ignores:
+                return tag
+    return ""
+
+
+def _is_set(value: object) -> bool:
+    return isinstance(value, str) and bool(value.strip("0.,- ")) and not value.startswith(_NO_DATE)
+
+
+def _may_be_bond_in_units(format_kind: str, fields: Tree) -> bool:
+    """Tell whether an MT or ISO 20022 message describes a bond, and has no amount that checks its price."""
+    evidence = _UNITS_EVIDENCE.get(format_kind)
+    if evidence is None or any(get(fields) for get in evidence.amounts):
+        return False
+    code = next((str(found) for get in evidence.classification if (found := get(fields))), "")
+    is_debt = _IS_DEBT["167"].get(_word(code))
+    if is_debt is None and len(code) == _CFI_LENGTH:
+        is_debt = _IS_DEBT["461"].get(code[0])
+    return any(_is_set(get(fields)) for get in evidence.bond_signs) if is_debt is None else is_debt
+
+
+def reads_percent(level: Level, native: Tree) -> bool:
     """Tell whether one of the rules reads a price in percent from these fields."""
     rules, groups = _percent_rules(level)
     for rule in rules:
@@ -126,9 +194,7 @@ def _reads_percent(level: Level, native: Tree) -> bool:
     for group in groups:
         if all(condition.holds(native) for condition in group.conditions):
             entries = [native] if group.at == HERE else group.get_entries(native)
-            if any(
-                _reads_percent(group, {**one, PARENT: native}) for one in entries if isinstance(one, dict)
-            ):
+            if any(reads_percent(group, {**one, PARENT: native}) for one in entries if isinstance(one, dict)):
                 return True
     return False
 
@@ -166,35 +232,33 @@ def _are_face_prices(messages: Sequence[Message]) -> bool:
 def missing_price_type(
     mapping: MappingFile, parts: Sequence[Decoded], messages: Sequence[Message]
 ) -> Iterator[Problem]:
-    """Yield a problem for a FIX message that names a bond and leaves the unit of its price open.
+    """Yield a problem for a FIX message that leaves the unit of its price open, unless its amounts tell it.
 
-    A price near 1 beside a stated amount leaves no doubt: the amount is checked against that price.
+    A named bond needs a price near 1. There the amount must be exact: a discount rate can be near 1 too.
     """
     fields: Tree = parts[0].fields
-    if mapping.format != _FIX or fields.get(_PRICE_TYPE) in ("2", "3"):
+    if mapping.format != _FIX or fields.get(_PRICE_TYPE) == "2":
         return
     tag, is_debt = _fix_kind(fields)
-    if not is_debt or _reads_percent(mapping, fields) or next(prices_in(messages), None) is None:
+    sign = _fix_bond_sign(mapping, fields) if is_debt is None else ""
+    is_fixed = fields.get(_PRICE_TYPE) == "3" and _PRICE_TYPE not in mapping.ignores
+    if not (is_debt or sign or is_fixed) or reads_percent(mapping, fields) or not [*prices_in(messages)]:
         return
-    accounts = [one for one in fields.get("78", ()) if isinstance(one, dict)]
-    has_amount = "381" in fields or "118" in fields or any("154" in one for one in accounts)
-    if not (has_amount and _are_face_prices(messages)):
-        text = f"tag {tag} says that this is a bond or bill, and its price has no unit: {ASK_FOR_PRICE_TYPE}"
+    is_face_price = bool(is_debt or sign) and _are_face_prices(messages)
+    if (is_face_price or not is_debt) and confirms_price(fields, messages, exactly=is_face_price):
+        return
+    if is_fixed:
+        text = f"no amount confirms this fixed amount as a price per unit: {FIXED_AMOUNT.english}"
+        yield Problem(field=_PRICE_TYPE, value="3", rule=Rule.UNSUPPORTED, text=text, line=parts[0].line)
+    else:
+        says = f"tag {tag} says that this is" if is_debt else f"tag {sign} suggests"
+        text = f"{says} a bond or bill, and its price has no unit: {ASK_FOR_PRICE_TYPE}"
         yield Problem(field=_PRICE_TYPE, rule=Rule.REQUIRED, text=text, line=parts[0].line)
 
 
 def stated_multipliers(mapping: MappingFile, head: Decoded) -> dict[str, Decimal]:
     """Return a message's contract multiplier and factor by their fields, where they are not 1."""
-    found = ((place, _number(get(head.fields))) for place, get in _MULTIPLIERS.get(mapping.format, ()))
+    found = (
+        (place, positive_number(get(head.fields))) for place, get in _MULTIPLIERS.get(mapping.format, ())
+    )
     return {place: value for place, value in found if value and value != 1}
-
-
-def _number(text: object) -> Decimal | None:
-    """Parse a positive number of a plausible size; None for anything else."""
-    if not isinstance(text, str):
-        return None
-    try:
-        value = Decimal(text.replace(",", "."))
-    except InvalidOperation:
-        return None
-    return value if value.is_finite() and Decimal("1e-18") < value < Decimal("1e18") else None

@@ -1,18 +1,28 @@
 """Checks a message against itself once it is read: for a node, an upload and `yakujo map try` alike."""
 
+import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from typing import Final
+
+from pydantic import ValidationError
 
 from adapters.format import Decoded
 from adapters.mapping.mapping import Read
+from adapters.mapping.paths import Tree
 from adapters.mapping.rules import MappingFile
-from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem
+from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
+from canonical.trade import FundFigures, Side
+from node.clients.fix_amounts import without_foreign_gross
 from node.clients.minor_units import QUOTED_IN_MINOR_UNITS, minor_unit_in, with_minor_unit_advice
-from node.clients.scale import scale_problems
-from node.clients.security_kind import missing_price_type, prices_in, stated_multipliers
+from node.clients.scale import net_fault, scale_problems
+from node.clients.security_kind import missing_price_type, prices_in, reads_percent, stated_multipliers
 
 Locate = Callable[[Sequence[Problem]], Sequence[Problem]]
 """Moves problems from canonical places to the client's own fields."""
+
+_EXECUTION_REPORT: Final = ("fix", "8")
+_NET_OF_FUND: Final = re.compile(r"funds\.([0-9]+)\.net")
 
 
 def self_checked(mapping: MappingFile | None, parts: Sequence[Decoded], said: Read, locate: Locate) -> Read:
@@ -21,9 +31,13 @@ def self_checked(mapping: MappingFile | None, parts: Sequence[Decoded], said: Re
     mapping: None for the canonical layout itself.
     """
     if said.problems:
-        return replace(said, problems=tuple(map(with_minor_unit_advice, said.problems)))
+        advised = (_with_unit_cause(with_minor_unit_advice(one), said.document) for one in said.problems)
+        return replace(said, problems=tuple(advised))
     problems = list[Problem]()
     if mapping is not None:
+        head = parts[0].fields
+        if (mapping.format, mapping.message) == _EXECUTION_REPORT and "381" in head:
+            said = without_foreign_gross(head, said, in_percent=reads_percent(mapping, head))
         problems += missing_price_type(mapping, parts, said.messages)
         problems += _capitalised_minor_units(parts, said)
     if not problems:
@@ -33,6 +47,20 @@ def self_checked(mapping: MappingFile | None, parts: Sequence[Decoded], said: Re
     return (
         replace(said, messages=(), problems=tuple(problems[:PROBLEMS_PER_MESSAGE_MAX])) if problems else said
     )
+
+
+def _with_unit_cause(problem: Problem, document: Tree) -> Problem:
+    """Name the change of unit, if there is one, in a net amount that its gross amount does not add up to."""
+    place = _NET_OF_FUND.fullmatch(problem.path) if problem.rule is Rule.SUM else None
+    side = document.get("terms", {}).get("side")
+    if place is None or side not in list(Side):
+        return problem
+    try:
+        fund = FundFigures.model_validate(document.get("funds", ())[int(place[1])])
+    except (IndexError, ValidationError):  # the other problems of the message say what the fund lacks
+        return problem
+    text = net_fault(fund, Side(side))
+    return problem.model_copy(update={"text": text}) if text else problem
 
 
 def _capitalised_minor_units(parts: Sequence[Decoded], said: Read) -> list[Problem]:

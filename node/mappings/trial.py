@@ -206,6 +206,8 @@ def _fields(chosen: ChosenMapping, parts: Sequence[Decoded], said: Read) -> Iter
     for place, origin in (traced.places or {}).items():
         if place.rpartition("/")[2].startswith("@") or place.partition("/")[0] not in wanted:
             continue
+        if place == "block/gross" and said.messages and "gross" not in said.document.get("block", {}):
+            continue  # the amount of one fill, which the node does not take for the block's
         own = _at(problems, origin)
         for problem in own:
             problems.remove(problem)

@@ -85,6 +85,9 @@ def own_mapping(tmp_path: Path, text: str) -> MappingFile:
         ("200=202612|", "200", "future or option"),
         ("201=0|202=55|", "202", "future or option"),
         ("461=OCASPS|", "461", "derivative"),
+        ("762=Repo|", "762", "repos"),
+        ("167=CS|762=CFD|", "762", "swaps"),
+        ("231=100|", "231", "only a lot size"),
         ("167=FOR|", "167", "foreign exchange"),
         ("460=13|", "460", "financing"),
         ("854=1|", "854", "contracts"),
@@ -109,6 +112,7 @@ def test_fix_message_is_rejected_with_the_cause(
         "167=CS|460=5|461=ESVUFR|228=1.0|231=1|854=0|423=2|775=0|544=1|172=0|81=0|106=Toyota|107=TOYOTA|",
         "120=USD|155=1.00|156=M|119=25000.00|238=0|237=0.0|159=0|555=0|711=0|",
         "167=CORP|541=20300101|200=203001|223=0.05|235=MATURITY|236=0.04|157=0|232=1|233=MINDNOM|234=1000|",
+        "167=ETF|762=Swap-based|",
         "167=WAR|201=1|202=55|711=1|311=7203|",
     ],
 )
@@ -193,6 +197,9 @@ def test_negative_accrued_interest_is_rejected_as_not_handled():
         (attributes(":36B::SIZE//UNIT/100,"), "CONFDET/FIA/36SIZE/quantity", "contract size"),
         (attributes(":12C::CLAS//FFICSX"), "CONFDET/FIA/12CLAS/code", "derivatives"),
         (("UNIT", "AMOR"), "CONFDET/36CONF/type", "factor"),
+        (("SETR//TRAD", "SETR//REDM"), "SETDET/22SETR/code", "no purchase"),
+        (amounts(":19A::PSTA//JPY5,"), "SETDET/AMT[5]/19PSTA/amount", "other than the net amount"),
+        (("19A::COAX", "19A::VATA"), "SETDET/AMT[3]/19VATA/amount", "COAX"),  # and the net amount is right
         (("APMT", "FREE"), "CONFDET/22PAYM/code", "free of payment"),
         (("SETR//TRAD", "SETR//PORT"), "SETDET/22SETR/code", "purchases and sales"),
     ],
@@ -205,6 +212,8 @@ def test_neutral_mt_fields_pass():
     neutral = (
         amounts(":19A::OCMT//JPY56972601,"),
         amounts(":19A::WITH//JPY0,"),
+        amounts(":19A::PSTA//JPY56972601,"),
+        ("SETR//TRAD", "SETR//SUBS"),
         amounts(":19A::BOOK//JPY7,"),
     )
     assert_taken(mt515(*neutral, attributes(":12C::CLAS//ESVUFR", ":92A::CUFC//1,", ":92A::PRFC//0,9")))
@@ -223,6 +232,15 @@ def test_a_second_amount_with_the_same_qualifier_is_not_dropped():
             {"rest": "<FinInstrmAttrbts><CurFctr>0.5</CurFctr></FinInstrmAttrbts>"},
             "FinInstrmAttrbts/CurFctr",
             "factor",
+        ),
+        ({"side": "LEND"}, "TradDtls/Sd", "lending"),
+        (
+            {
+                "rest": "<FinInstrmAttrbts><ClssfctnTp><AltrnClssfctn><Id>RP</Id><Issr>ISIT</Issr>"
+                "</AltrnClssfctn></ClssfctnTp></FinInstrmAttrbts>"
+            },
+            "FinInstrmAttrbts/ClssfctnTp/AltrnClssfctn/Id",
+            "financing",
         ),
         ({"after_side": "<TradTxTp><Cd>FUTR</Cd></TradTxTp>"}, "TradDtls/TradTxTp/Cd", "futures"),
         (
@@ -303,3 +321,23 @@ def test_a_copy_of_a_released_mapping_is_protected(tmp_path: Path):
     assert_taken(fix("J", "167=CS|", rules=rules))
     assert_rejected(fix("J", "228=0.5|", rules=rules), "228", "factor")
     assert_rejected(fix("J", "159=20|", rules=rules), "159", "accrued interest")
+
+
+def test_the_valuation_method_of_a_future_is_rejected():
+    assert_rejected(fix("AK", "1197=FUT|", dialect="fix50sp2"), "1197", "futures")
+    assert_taken(fix("AK", "1197=EQTY|", dialect="fix50sp2"))
+
+
+@pytest.mark.parametrize("side", ["F", "G"])
+def test_the_side_of_a_loan_is_rejected_as_lending(side: str):
+    raw = fix_bytes(HEADS["AK"].replace("|54=1|", f"|54={side}|"))
+    said = read(mapping("fix44/AK"), codec("fix44/AK").decode(raw), given_for("fix44/AK"))
+    assert_rejected(said, "54", "lending")
+
+
+def test_a_list_of_codes_too_long_for_a_problem_is_cut(tmp_path: Path):
+    codes = ", ".join(f'CODE{number} = "buy"' for number in range(200))
+    rule = f'[[field]]\nat = "58"\nto = "terms/side"\nwrites = false\ncodes = {{ {codes} }}'
+    [problem] = fix("AK", "58=other|", rules=own_mapping(tmp_path, f'extends = "fix44/AK"\n{rule}')).problems
+    assert (problem.field, problem.rule) == ("58", Rule.UNKNOWN_CODE)
+    assert problem.text.startswith("not one of CODE0, ")

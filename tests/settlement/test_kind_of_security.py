@@ -169,3 +169,13 @@ def test_the_longest_entry_of_a_list_decides():
     assert found == ["face_amount", "face_amount", "units", None]
     with pytest.raises(ValidationError, match="under both"):
         SecurityList(face_amount=["JP1"], units=["JP1"])
+
+
+async def test_a_bond_priced_per_unit_is_held_for_its_price_until_it_is_listed_as_units(scene: Scene):
+    async with running(scene):
+        await agree(scene, "167=TBILL|423=2|6=99.5", "154=99500000")
+        assert instructed(scene.sp2) == []
+        assert "price per unit and not in percent" in settled(scene.sp2)[0].why[0][0]
+        await with_list(scene, units=["JP"])
+        await until(lambda: instructed(scene.sp2))
+        assert instructed(scene.sp2) == ["ACTU/JPY99,5", "UNIT/1000000,"]

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 from decimal import Decimal
 from typing import Any, NoReturn
 
+from adapters.bounded_problem import build_problem
 from adapters.document_layout import (
     AROUND,
     MESSAGES_MAX,
@@ -25,7 +26,6 @@ from adapters.formats.json.layout import name_in_places, whole_characters
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
 
 _SPACES = re.compile(r"[ \t\r\n]*+")
-_FIELD_MAX = 256  # characters of Problem.field
 _EXPONENT_MAX = 30  # beyond it a number is no amount, and is left as it is
 
 
@@ -129,9 +129,9 @@ class JsonReader:
         else:
             fields, text = {}, "Each message must be an object with names and values."
             shown = shortened(value) if isinstance(value, str) else ""
-            problems = [Problem(field=WHOLE_FILE, value=shown, rule=Rule.STRUCTURE, text=text)]
+            problems = [build_problem(field=WHOLE_FILE, value=shown, rule=Rule.STRUCTURE, text=text)]
         if len(self._found) == MESSAGES_MAX:
-            raise OddError(Problem(field=WHOLE_FILE, rule=Rule.TOO_LARGE, text=TOO_MANY))
+            raise OddError(build_problem(field=WHOLE_FILE, rule=Rule.TOO_LARGE, text=TOO_MANY))
         told = [problem.model_copy(update={"line": self._line}) for problem in problems]
         self._found.append(Decoded(kind, fields, tuple(told[:PROBLEMS_PER_MESSAGE_MAX]), self._line))
         return end
@@ -159,9 +159,7 @@ class JsonReader:
             text = whole_characters(value)
             if len(text) != len(value):
                 said = "It has only half of a character; send whole ones."
-                found = Problem(
-                    field=name[:_FIELD_MAX], value=shortened(text), rule=Rule.MALFORMED, text=said
-                )
+                found = build_problem(field=name, value=text, rule=Rule.MALFORMED, text=said)
                 self._odd.append(found)
             return text.strip()
         if isinstance(value, list):
@@ -184,7 +182,7 @@ class JsonReader:
 
 def _twice(name: str) -> Problem:
     text = "This name stands twice in one object; give it once."
-    return Problem(field=name[:_FIELD_MAX], value=shortened(name), rule=Rule.STRUCTURE, text=text)
+    return build_problem(field=name, value=name, rule=Rule.STRUCTURE, text=text)
 
 
 def _digits(number: str) -> str:

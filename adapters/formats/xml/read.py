@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 from lxml import etree
 
+from adapters.bounded_problem import build_problem
 from adapters.document_layout import AROUND, DEPTH_MAX, TEXT, Place, without_nothing_around
 from adapters.format import Fields, Value
 from adapters.formats.xml.layout import XmlLayout
@@ -106,7 +107,7 @@ class XmlReader:
         if name in self._layout.lists or any(len(child) or child.attrib for child in children):
             return
         text, value = "It stands several times; give it once.", shortened(", ".join(map(_text, children[:8])))
-        found = Problem(field=place[:256], value=value, rule=Rule.STRUCTURE, text=text)
+        found = build_problem(field=place, value=value, rule=Rule.STRUCTURE, text=text)
         self._doubts.append(found.model_copy(update={"line": children[1].sourceline}))
 
     def _value(self, element: etree._Element, depth: int, at: str) -> Value:
