@@ -1,19 +1,18 @@
 """What a second person has to approve, and what waits for that.
 
-needs_approval(rules, institution, offer)     by the kind of act and the money that it is about
+needs_approval(rules, effect)     by the kinds of action and the money (node.acts.effect)
 proposals(view, institution, trade=..., today=...)   all that can still be approved, the oldest first
 """
 
 import hashlib
 from collections.abc import Iterable, Iterator
 from datetime import date, timedelta
-from decimal import Decimal
 from typing import NamedTuple
 
 from pydantic import TypeAdapter
 
-from canonical.amounts import total
 from canonical.message import Message
+from node.acts.effect import Effect
 from node.acts.offers import Offer, offers
 from node.acts.reading import standing_of
 from node.acts.restating import Group, figures_in
@@ -31,29 +30,19 @@ class Proposal(NamedTuple):
     deed: Deed
     offer: Offer
 
-    @property
-    def mark(self) -> str:
-        """Short, by which it is known that it was carried out."""
-        return hashlib.sha256(self.deed.id.encode()).hexdigest()[:16]
 
-
-def needs_approval(rules: Iterable[ApprovalSettings], institution: str, offer: Offer) -> bool:
-    """Whether an act waits for a second person. One without figures is taken for a large one."""
-    amount = _amount(offer)
+def needs_approval(rules: Iterable[ApprovalSettings], effect: Effect) -> bool:
+    """Tell whether one of a firm's rules asks for a second person. An unknown amount counts as large."""
     return any(
-        rule.institution == institution
-        and (not rule.acts or offer.act in rule.acts)
-        and (amount is None or amount >= rule.above)
+        (not rule.acts or not effect.acts.isdisjoint(rule.acts))
+        and (effect.amount is None or effect.amount >= rule.above)
         for rule in rules
     )
 
 
-def _amount(offer: Offer) -> Decimal | None:
-    """What it comes to; of several currencies the largest number."""
-    sums: dict[str, list[Decimal]] = {}
-    for fund in offer.funds:
-        sums.setdefault(fund.net.currency, []).append(abs(fund.net.amount))
-    return max(map(total, sums.values()), default=None)
+def proposal_mark(proposal: str) -> str:
+    """Shorten a proposal's id to the mark by which its messages are known once they are sent."""
+    return hashlib.sha256(proposal.encode()).hexdigest()[:16]
 
 
 def said_in(offer: Offer) -> str:

@@ -1,7 +1,8 @@
 """What would become of a trade if something were said now: by the matching itself, and nothing is kept."""
 
-from collections.abc import Iterable
+from collections.abc import Sequence
 from enum import StrEnum
+from typing import NamedTuple
 
 from canonical.base import Canonical
 from canonical.contracts.matching.v1.records import Half, half_key
@@ -26,15 +27,28 @@ class Foreseen(StrEnum):
     REFUSED = "refused"
 
 
+class Simulation(NamedTuple):
+    """foreseen: None where nobody can tell. halves: the sides of trades that would hold the messages."""
+
+    foreseen: Foreseen | None
+    halves: tuple[Half, ...] = ()
+
+
 def foreseen(
-    view: View, institution: str, trade: str, said: Iterable[tuple[Message, ...]]
+    view: View, institution: str, trade: str, said: Sequence[tuple[Message, ...]]
 ) -> Foreseen | None:
     """What would follow if an institution said this, each part by itself; None where nobody can tell."""
-    half, position = view.record(half_key(trade), Half), entries_archived(view.connection)
+    return simulate(view, institution, said).foreseen if view.record(half_key(trade), Half) else None
+
+
+def simulate(view: View, institution: str, said: Sequence[tuple[Message, ...]]) -> Simulation:
+    """Run the matching on submissions of one relationship, in their order."""
+    first, position = said[0][0], entries_archived(view.connection)
+    sides = (first.broker.lei or "", first.investor.lei or "")
     contract = Versions(view.register.contracts, installed_contracts()).at(position)
-    if half is None or contract is None or view.register.agreed.missing(half.broker, half.investor):
-        return None
-    rules = view.register.rules_on(half.broker, half.investor, position)
+    if contract is None or view.register.agreed.missing(*sides):
+        return Simulation(None)
+    rules = view.register.rules_on(*sides, position)
     time = on_the_clock(stored_time(view.connection), view.network.time_zone)
     changed, last = dict[str, Canonical | None](), Foreseen.DIFFERS
 
@@ -48,11 +62,17 @@ def foreseen(
         decision = contract.apply(state, entry, rules, contract.id)
         for outcome in decision.outcomes:
             if isinstance(outcome, Rejection):
-                return Foreseen.REFUSED
+                return Simulation(Foreseen.REFUSED)
             if isinstance(outcome, Result):
                 last = _told(outcome)
         changed |= decision.changes
-    return last
+    halves = (one for one in changed.values() if isinstance(one, Half))
+    return Simulation(last, tuple(half for half in halves if _holds_simulated(half)))
+
+
+def _holds_simulated(half: Half) -> bool:
+    sources = (*(one.source for one in half.statements), *(one.source for one in half.words))
+    return any(source.raw == _NOWHERE for source in sources)
 
 
 def _told(result: Result) -> Foreseen:

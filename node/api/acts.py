@@ -122,6 +122,9 @@ class Acting:
         answer = await self._desk.do(person, "act" if wanted.act else "correct", what)
         if answer.told is Told.LATER:
             raise refused(503, "the node takes nothing now: send it again soon", headers={"Retry-After": "5"})
+        if answer.more.get("too_large"):
+            text = "nothing was sent: a colleague has to approve this, and it is too large for a proposal"
+            raise refused(409, f"{text}: send the correction as a message")
         if answer.told not in (Told.DONE, Told.PROPOSED):
             raise refused(409, "nothing was sent, as the trade has changed: ask again what can be done")
         return json_reply(ActTaken(trade=trade, waits=answer.told is Told.PROPOSED), HTTPStatus.ACCEPTED)

@@ -16,6 +16,7 @@ from pydantic import Field, TypeAdapter
 from canonical.base import Canonical, Term
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Lei
+from node.base.identity import is_same_person
 from node.publishing.outbox import queue_beside
 from node.store.store import each
 
@@ -74,7 +75,7 @@ class Deed(Canonical):
 
     def is_by(self, name: str, full_name: str) -> bool:
         """Whether that person has done it, under this name or at another SP."""
-        return name == self.person or full_name == self.full_name
+        return is_same_person((name, full_name), (self.person, self.full_name))
 
 
 DEED: TypeAdapter[Deed] = TypeAdapter(Deed)

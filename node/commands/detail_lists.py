@@ -2,9 +2,11 @@
 
 from pathlib import Path
 
+from node.base.identity import is_same_person
 from node.base.list_files import rows_in
 from node.governance.act_submission import submit_entries
 from node.inspection.view import reading
+from node.people.roster import Roster
 from node.register.ledger_time import machine_clock
 from node.settlement.detail_rows import FIELDS, FieldsWrongError, details_in
 from node.settlement.standing_details import DETAILS_MAX, Proposed, sealed
@@ -23,6 +25,7 @@ def propose_details(
         details = details_in(rows_in(file, FIELDS, ("since",), SetupError))
     except FieldsWrongError as error:
         raise SetupError(f"{file}, {error}") from error
+    name, full_name = _identify(settings, institution, person)
     with reading(settings) as view:
         if institution not in view.register.now.served_by(view.settings.sp):
             raise SetupError(f"{settings.sp} does not act for {institution}: an SP that does must do this")
@@ -31,8 +34,16 @@ def propose_details(
             sealed(
                 view.register,
                 institution,
-                Proposed(person=person, full_name=person, at=machine_clock(), details=part),
+                Proposed(person=name, full_name=full_name, at=machine_clock(), details=part),
             )
             for part in parts
         ]
     return len(details), submit_entries(settings, entries, wait_seconds)
+
+
+def _identify(settings: NodeSettings, institution: str, typed: str) -> tuple[str, str]:
+    """Return the sign-in name and full name of the firm's one person so called; else the name as typed."""
+    people = (entry.person for entry in Roster(settings.data_folder).entries.values())
+    names = [(one.name, one.full_name) for one in people if one.rights.institution == institution]
+    found = [one for one in names if is_same_person([typed], one)]
+    return found[0] if len(found) == 1 else (typed, typed)

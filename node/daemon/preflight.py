@@ -311,6 +311,7 @@ def _page(settings: NodeSettings, register: Register) -> Iterator[Check]:
             yield _warning("page", "nobody in people/ can sign in: node.toml has no [page]")
         return
     entries, faults = roster_of(settings, register.now)
+    faults += settings.page.check_approvals(register.now.by_lei)
     for fault in (*page_faults(settings.page), *faults):
         yield _error("page", fault)
     for text in blind(entries, register.served_by(settings.sp)):

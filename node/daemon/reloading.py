@@ -187,6 +187,7 @@ class Reloading:
         if settings.page is None:
             return {}, []
         people, faults = roster_of(settings, self._register.now)
+        faults += settings.page.check_approvals(self._register.now.by_lei)
         return people, [*page_faults(settings.page), *faults]
 
     def _readable(self) -> Iterator[ClientSettings]:

@@ -4,7 +4,7 @@
     "act on many": {"acts": {a trade's id: the act's name}}
     "correct": {"trade": its id, "seen": as of which position, "figures": what was typed, by field}
 
-Once, however often it is asked for. Every act goes through `send`.
+Once, however often it is asked for. Every act goes through the gate.
 """
 
 import asyncio
@@ -12,21 +12,15 @@ import hashlib
 from collections.abc import Callable, Mapping
 from typing import Any
 
-import structlog
-
 from node.acts.correcting import correcting
 from node.acts.offered import Offered, acted, may_act, offered
 from node.acts.offers import Offer
-from node.casework.deed import Did
 from node.clients.reading_rights import Rights
-from node.desk.holding import hold
-from node.desk.sending import Chosen, carry_out
+from node.desk.gate import submit
+from node.desk.sending import Chosen, build_dispatch
 from node.desk.topic import Answer, Told, Tools
 from node.inspection.view import View
 from node.people.person import Person
-
-log = structlog.get_logger(__name__)
-
 
 Choosing = Callable[[Offered], Offer | Told]
 """What a person means, of how a trade stands now."""
@@ -66,7 +60,7 @@ async def act_on_many(tools: Tools, person: Person, what: Mapping[str, Any]) -> 
     if not may_act(person.rights):
         return Answer(Told.FORBIDDEN)
     found = await asyncio.to_thread(choose)
-    _, more = await send(tools, person, *(one for one in found if isinstance(one, Chosen)))
+    _, more = await _submit(tools, person, *(one for one in found if isinstance(one, Chosen)))
     waiting = int(more["waiting"])
     changed = [trade for trade, one in zip(acts, found, strict=True) if one is Told.CHANGED]
     return Answer(
@@ -85,15 +79,12 @@ async def _do(tools: Tools, person: Person, trade: str, choose: Choosing, asked:
             return _chosen(view, person.rights, trade, choose, asked)
 
     found = await asyncio.to_thread(chosen) if may_act(person.rights) else Told.FORBIDDEN
-    return Answer(found) if isinstance(found, Told) else await send(tools, person, found)
+    return Answer(found) if isinstance(found, Told) else await _submit(tools, person, found)
 
 
-async def send(tools: Tools, person: Person, *every: Chosen) -> Answer:
-    """Have a person's acts go out, or wait for a colleague where the institution wants that."""
-    now = await hold(tools, person, every)
-    await carry_out(tools, person, now, Did.ACTED)
-    waiting = len(every) - len(now)
-    return Answer(Told.PROPOSED if waiting else Told.DONE, {"waiting": waiting})
+async def _submit(tools: Tools, person: Person, *every: Chosen) -> Answer:
+    dispatches = await asyncio.to_thread(lambda: [build_dispatch(person, one) for one in every])
+    return await submit(tools, person, dispatches)
 
 
 def _chosen(view: View, rights: Rights, trade: str, choose: Choosing, asked: str) -> Chosen | Told:

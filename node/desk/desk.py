@@ -7,12 +7,13 @@ await desk.answer(asked)                    what has become of it
 
 import asyncio
 from collections.abc import Mapping
+from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any, Final
 
 from adapters.link import Receive
 from node.desk import acting, approving, noting, sheets, standing_details
-from node.desk.topic import Answer, Asked, Told, Tools, Topic
+from node.desk.topic import Answer, Asked, BusyError, Scope, Told, Tools, Topic
 from node.network.network_file import Network
 from node.people.person import Person
 from node.people.roster import Roster
@@ -20,15 +21,15 @@ from node.setup.settings import NodeSettings
 from node.store.internal_errors import report_error
 from node.store.store import Store
 
-TOPICS: Final[Mapping[str, Topic]] = {
-    "act": acting.act,
-    "act on many": acting.act_on_many,
-    "answer": approving.answer,
-    "answer details": standing_details.answer,
-    "correct": acting.correct,
-    "list": sheets.send,
-    "propose details": standing_details.propose,
-    "word": noting.say,
+TOPICS: Final[Mapping[str, tuple[Topic, Scope | None]]] = {
+    "act": (acting.act, Scope.TRADES),
+    "act on many": (acting.act_on_many, Scope.TRADES),
+    "answer": (approving.answer, None),  # takes the lock itself, and waits for the ledger without it
+    "answer details": (standing_details.answer, Scope.DETAILS),
+    "correct": (acting.correct, Scope.TRADES),
+    "list": (sheets.send, Scope.TRADES),
+    "propose details": (standing_details.propose, Scope.DETAILS),
+    "word": (noting.say, Scope.NOTES),
 }
 
 
@@ -42,23 +43,25 @@ async def _resume(tools: Tools) -> None:
 
 
 class Desk:
-    """Answers one question at a time."""
+    """Answers requests. One firm never waits for another."""
 
     def __init__(self, settings: NodeSettings, network: Network) -> None:
         self._settings = settings
         self._network = network
         self._roster = Roster(settings.data_folder)
         self._tools: Tools | None = None
-        self._turn = asyncio.Lock()
 
     async def run(self, receive: Receive, store: Store, queued: asyncio.Event) -> None:
         """Let topics work until cancelled."""
-        self._tools = Tools(self._settings, self._network, receive, store, queued)
+        self._tools = tools = Tools(self._settings, self._network, receive, store, queued)
         try:
-            await _resume(self._tools)
+            await _resume(tools)
             await asyncio.Event().wait()
         finally:
             self._tools = None
+            for task in tools.completions.values():
+                task.cancel()
+            await asyncio.gather(*tools.completions.values(), return_exceptions=True)
 
     def take_over(self, settings: NodeSettings) -> None:
         """Go by these settings from here on."""
@@ -75,6 +78,12 @@ class Desk:
 
     async def do(self, person: Person, about: str, what: Mapping[str, Any]) -> Answer:
         """The same for a person who is known, or who stands for a client."""
-        topic = TOPICS[about]
-        async with self._turn:
-            return await topic(self._tools, person, what) if self._tools is not None else Answer(Told.LATER)
+        (topic, scope), tools = TOPICS[about], self._tools
+        if tools is None:
+            return Answer(Told.LATER)
+        try:
+            async with tools.lock(person.rights.institution, scope) if scope else nullcontext():
+                current = self._tools  # the rules may have been reloaded in the meantime
+                return await topic(current, person, what) if current is not None else Answer(Told.LATER)
+        except BusyError:
+            return Answer(Told.LATER)

@@ -1,23 +1,16 @@
-"""Has what people do about trades go to the ledger."""
+"""An action on a trade as the node receives it, and as a colleague sees it if it needs approval."""
 
-import asyncio
-import sqlite3
-from collections.abc import Iterable, Sequence
-from functools import partial
 from typing import NamedTuple
 
-import structlog
-
 from adapters.link import Arrival
+from node.acts.approval import said_in
 from node.acts.offers import Offer
-from node.casework.deed import Deed, Did, queue_deed
+from node.casework.deed import Deed, Did
 from node.clients.staff import staff_name, written
 from node.clients.staff_acts import origin_of
 from node.desk.doing import deed_of
-from node.desk.topic import Tools
+from node.desk.gate import Dispatch
 from node.people.person import Person
-
-log = structlog.get_logger(__name__)
 
 
 class Chosen(NamedTuple):
@@ -33,38 +26,27 @@ class Chosen(NamedTuple):
     time: int = 0
 
 
-async def carry_out(tools: Tools, person: Person, every: Sequence[Chosen], did: Did | None) -> None:
-    """Have acts go to the ledger, as any client's message does. did: None where their deeds are there."""
-    arrivals, deeds = list[Arrival](), list[Deed]()
-    for one in every:
-        trade, position, name = one.trade, one.position, one.offer.name
-        origins = [
-            origin_of(trade, position, name, one.time + part, one.asked, one.offer.act, person.name)
-            for part in range(len(one.offer.said))
-        ]
-        staff = staff_name(person.rights.institution)
-        arrivals += (
-            Arrival(staff, origin, written(together))
-            for origin, together in zip(origins, one.offer.said, strict=True)
+def build_dispatch(person: Person, one: Chosen) -> Dispatch:
+    """Prepare an action for the gate."""
+    arrivals = build_arrivals(person.rights.institution, person.name, one)
+    about = {"trade": one.trade, "position": one.position, "offer": one.offer.name}
+    record = deed_of(person, Did.ACTED, id=arrivals[0].origin, act=one.offer.act.value, **about)
+
+    def propose() -> Deed:
+        name = f"propose:{one.trade}:{one.position}:{one.offer.name}"
+        return record.model_copy(update={"did": Did.PROPOSED, "id": name, "messages": said_in(one.offer)})
+
+    return Dispatch(arrivals, record, propose)
+
+
+def build_arrivals(institution: str, person: str, one: Chosen) -> tuple[Arrival, ...]:
+    """Write an action's messages as a client's arrive. The node stores the same origin once."""
+    offer = one.offer
+    return tuple(
+        Arrival(
+            staff_name(institution),
+            origin_of(one.trade, one.position, offer.name, one.time + part, one.asked, offer.act, person),
+            written(together),
         )
-        if did is not None:
-            deeds.append(
-                deed_of(
-                    person,
-                    did,
-                    id=origins[0],
-                    trade=trade,
-                    position=position,
-                    offer=name,
-                    act=one.offer.act.value,
-                )
-            )
-    await tools.store.write(partial(_queue_deeds, deeds=deeds))  # first: no act is without a name
-    await asyncio.gather(*map(tools.receive, arrivals))
-    for one in every:
-        log.info("page_acted", person=person.name, act=one.offer.act, trade=one.trade, position=one.position)
-
-
-def _queue_deeds(connection: sqlite3.Connection, deeds: Iterable[Deed]) -> None:
-    for deed in deeds:
-        queue_deed(connection, deed)
+        for part, together in enumerate(offer.said)
+    )

@@ -6,20 +6,25 @@ A topic decides by itself what the person may do, and how things stand now: whoe
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator, Mapping
-from contextlib import closing, contextmanager
-from dataclasses import dataclass
+from collections import defaultdict
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
+from contextlib import asynccontextmanager, closing, contextmanager
+from dataclasses import dataclass, field
 from enum import StrEnum
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
 from adapters.link import Receive
 from node.base.printed import PrintedModel
+from node.casework.deed import Deed
 from node.inspection.view import View
 from node.network.network_file import Network
 from node.people.person import Person
 from node.setup.settings import NodeSettings
 from node.store.store import STORE_FILE, Store, read_store
+
+LOCK_SECONDS = 12.0  # less than the page waits for an answer
+REQUEST_BYTES_MAX = 2 * 1024 * 1024  # the largest form, with each byte escaped for JSON
 
 
 class Asked(PrintedModel):
@@ -59,12 +64,24 @@ class Answered(NamedTuple):
     more: dict[str, Any]
 
 
+class Scope(StrEnum):
+    """The requests of one firm that are answered one at a time. Firms share no lock."""
+
+    TRADES = "trades"
+    NOTES = "notes"
+    DETAILS = "details"
+
+
+class BusyError(Exception):
+    """A firm's earlier requests have held its lock for too long."""
+
+
 @dataclass(frozen=True, slots=True)
 class Tools:
     """What a topic works with while the node serves.
 
     receive: takes a message as any link does. store: the writer. queued: to be set after something was put
-    into the outbox.
+    into the outbox. completions: tasks that wait for the ledger to have an answer, by firm and proposal.
     """
 
     settings: NodeSettings
@@ -72,6 +89,24 @@ class Tools:
     receive: Receive
     store: Store
     queued: asyncio.Event
+    locks: defaultdict[tuple[str, Scope], asyncio.Lock] = field(
+        default_factory=lambda: defaultdict(asyncio.Lock)
+    )
+    completions: dict[tuple[str, str], asyncio.Task[Deed | None]] = field(default_factory=dict)
+
+    @asynccontextmanager
+    async def lock(self, institution: str, scope: Scope) -> AsyncIterator[None]:
+        """Hold a firm's lock for a request. Raises BusyError, so that none is carried out long after."""
+        lock = self.locks[institution, scope]
+        try:
+            async with asyncio.timeout(LOCK_SECONDS):
+                await lock.acquire()
+        except TimeoutError as error:
+            raise BusyError from error
+        try:
+            yield
+        finally:
+            lock.release()
 
     @contextmanager
     def view(self) -> Iterator[View]:

@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping
 from itertools import count
 from typing import Any
 
-from node.desk.topic import Answer, Answered, Asked, Told
+from node.desk.topic import REQUEST_BYTES_MAX, Answer, Answered, Asked, Told
 
 ANSWER_SECONDS = 15.0
 
@@ -21,11 +21,13 @@ class Asking:
     async def ask(self, person: str, about: str, what: Mapping[str, Any]) -> Answer:
         """What a topic answers (node.desk). LATER, too, where that is not known: ask again then."""
         number = next(self._numbers)
+        line = Asked(number=number, person=person, about=about, what=what).model_dump_json().encode() + b"\n"
+        if len(line) > REQUEST_BYTES_MAX:
+            return Answer(Told.FORBIDDEN, {"too_large": True})
         answer: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
         self._waiting[number] = answer
         try:
-            asked = Asked(number=number, person=person, about=about, what=what)
-            self._write(asked.model_dump_json().encode() + b"\n")
+            self._write(line)
             async with asyncio.timeout(ANSWER_SECONDS):
                 return await answer
         except TimeoutError:

@@ -10,7 +10,7 @@ import structlog
 from adapters.crash_report import place_of
 from node.base.worker_process import ended, started
 from node.desk.desk import Desk
-from node.desk.topic import Answer, Answered, Asked, Told
+from node.desk.topic import REQUEST_BYTES_MAX, Answer, Answered, Asked, Told
 from node.network.network_file import Network
 from node.people.checks import page_faults
 from node.setup.settings import NodeSettings
@@ -30,6 +30,7 @@ class PageChild:
         self._network = network
         self.desk = Desk(settings, network)
         self._process: asyncio.subprocess.Process | None = None
+        self._requests: set[asyncio.Task[None]] = set()
 
     def take_over(self, settings: NodeSettings) -> None:
         """Serve by these settings from here on."""
@@ -40,6 +41,14 @@ class PageChild:
 
     async def run(self) -> None:
         """Serve until cancelled, with a new process for each that ends."""
+        try:
+            await self._keep_serving()
+        finally:
+            for task in self._requests:
+                task.cancel()
+            await asyncio.gather(*self._requests, return_exceptions=True)
+
+    async def _keep_serving(self) -> None:
         loop, pause = asyncio.get_running_loop(), 0.1
         while self._settings.page is not None:
             if faults := await asyncio.to_thread(list, page_faults(self._settings.page)):
@@ -57,7 +66,7 @@ class PageChild:
             await asyncio.sleep(pause)
 
     async def _serve(self) -> int | None:
-        self._process = process = await started(_PROGRAM)
+        self._process = process = await started(_PROGRAM, REQUEST_BYTES_MAX)
         assert process.stdin is not None
         try:
             with suppress(ConnectionError):
@@ -70,17 +79,25 @@ class PageChild:
             await ended(process)
 
     async def _hear(self, process: asyncio.subprocess.Process) -> None:
-        """Do what people want, until the process ends. One that does not ask as it should is ended."""
-        assert process.stdin is not None
+        """Answer each request in a task of its own, until the process ends. A bad line is skipped."""
         assert process.stdout is not None
-        try:
-            while line := await process.stdout.readline():
+        while True:
+            try:
+                if not (line := await process.stdout.readline()):
+                    return
                 asked = Asked.model_validate_json(line)
-                told, more = await self._answer(asked)
-                process.stdin.write(pickle.dumps(Answered(asked.number, told, dict(more))))
-        except ValueError as error:
-            log.error("the page's process asks for nothing known", error=type(error).__name__)  # noqa: TRY400 - its text quotes the question
-            process.kill()
+            except ValueError as error:
+                log.error("the page's process asks for nothing known", error=type(error).__name__)  # noqa: TRY400 - its text quotes the question
+                continue
+            task = asyncio.create_task(self._reply(process, asked), name="page request")
+            self._requests.add(task)
+            task.add_done_callback(self._requests.discard)
+
+    async def _reply(self, process: asyncio.subprocess.Process, asked: Asked) -> None:
+        assert process.stdin is not None
+        told, more = await self._answer(asked)
+        if not process.stdin.is_closing():
+            process.stdin.write(pickle.dumps(Answered(asked.number, told, dict(more))))
 
     async def _answer(self, asked: Asked) -> Answer:
         try:

@@ -53,7 +53,8 @@ class _Correcting:
             told = "same"
         elif self.asking is not None:
             what = {"trade": found.trade.trade, "seen": _seen(form), "figures": _figures(form)}
-            told, _ = await self.asking.ask(reader.person.name, "correct", what)
+            answer = await self.asking.ask(reader.person.name, "correct", what)
+            told = "too_large" if answer.more.get("too_large") else answer.told
         if told == Told.DONE:
             place = f"/trades/{quote(found.trade.trade, safe='')}?told={told}"
             return Reply(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})

@@ -116,13 +116,20 @@ async def _run(asking: Asking) -> None:
         settings = await told
 
 
+def _write_all(pipe: int, line: bytes) -> None:
+    """Write a whole line: a signal may cut a long write short."""
+    left = memoryview(line)
+    while left:
+        left = left[os.write(pipe, left) :]
+
+
 def main() -> None:
     """Serve what the node on the other end of the standard input says."""
     configure_logging()
     take_over_errors()
     with suppress(OSError):
         os.nice(_LESS_URGENT)  # the node's own work comes first
-    to_node, sys.stdout = partial(os.write, sys.stdout.fileno()), sys.stderr
+    to_node, sys.stdout = partial(_write_all, sys.stdout.fileno()), sys.stderr
     with rare_collections():
         asyncio.run(_run(Asking(to_node)))
 

@@ -10,6 +10,7 @@ from adapters.links.http.call import Call
 
 MULTIPART = "multipart/form-data"
 FIELDS_MAX = 20
+HEADER_BYTES_MAX = 2_048  # of one field: the time to parse headers grows faster than their length
 
 
 class FormField(NamedTuple):
@@ -39,7 +40,7 @@ def _parts(call: Call) -> Iterator[FormField]:
     _, *pieces = (b"\r\n" + call.body).split(f"\r\n--{boundary}".encode(), FIELDS_MAX)
     for piece in pieces:
         head, found, content = piece.removeprefix(b"\r\n").partition(b"\r\n\r\n")
-        if found:
+        if found and len(head) <= HEADER_BYTES_MAX:
             headers = BytesHeaderParser(policy=HTTP).parsebytes(head)
             told = headers["Content-Disposition"]
             if told is not None and "name" in told.params:

@@ -21,6 +21,7 @@ from pydantic import Field, TypeAdapter, ValidationError
 from canonical.base import Canonical
 from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import Keys, StandingDetail
+from node.base.identity import is_same_person
 from node.ledger.entry import DocumentEntry
 from node.register.register import Register
 from node.sealing.document import About, Document, new_document, seal_document
@@ -68,7 +69,7 @@ class Change(NamedTuple):
 
     def is_by(self, name: str, full_name: str) -> bool:
         """Whether that person has proposed it, under this name or at another SP."""
-        return name == self.proposed.person or full_name == self.proposed.full_name
+        return is_same_person((name, full_name), (self.proposed.person, self.proposed.full_name))
 
 
 class Entry(NamedTuple):
@@ -109,10 +110,15 @@ def changes(connection: sqlite3.Connection, institution: str) -> tuple[Change, .
     found = dict[str, Change]()
     for _, _, answer in answers:
         proposed = said.get(answer.about)
-        if isinstance(proposed, Proposed) and answer.about not in found:
-            change = Change(answer.about, proposed, answer)
-            if not change.is_by(answer.person, answer.full_name):
-                found[answer.about] = change
+        # Names are compared exactly here: every release must read one book from the ledger. The node that
+        # takes an answer refuses the proposer under any spelling (Change.is_by).
+        if (
+            isinstance(proposed, Proposed)
+            and answer.about not in found
+            and answer.person != proposed.person
+            and answer.full_name != proposed.full_name
+        ):
+            found[answer.about] = Change(answer.about, proposed, answer)
     waiting = (
         Change(name, one, None)
         for name, one in said.items()

@@ -1,5 +1,6 @@
 """The settings of the page that people open: the section [page] of node.toml."""
 
+from collections.abc import Container, Iterator
 from decimal import Decimal
 from enum import StrEnum
 from ipaddress import IPv4Network, IPv6Network
@@ -37,8 +38,8 @@ class Act(StrEnum):
 class ApprovalSettings(BaseModel):
     """What a second person has to approve before it is sent for an institution.
 
-    acts: by what the buttons do, such as "accept"; all if empty. above: the amount of money from which on, in
-    the currency of the trade.
+    acts: kinds of action, however they are sent (node.acts.effect); everything if empty. above: the trade's
+    amount, before or after, from which on, in its currency.
     """
 
     model_config = CLOSED
@@ -93,3 +94,12 @@ class PageSettings(BaseModel):
         if self.host in EVERYWHERE and not self.addresses:
             raise ValueError('addresses: say how browsers reach the page, as ["https://page.sp1.example"]')
         return self
+
+    def check_approvals(self, institutions: Container[str]) -> Iterator[str]:
+        """Yield a fault for each rule that protects nobody. institutions: the LEIs of the network."""
+        for lei in dict.fromkeys(rule.institution for rule in self.approvals):
+            if lei not in institutions:
+                yield (
+                    f"[[page.approvals]]: institution: {lei} is not in this network, as far as this node "
+                    "knows, so the rule protects nobody: correct the LEI"
+                )

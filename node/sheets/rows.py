@@ -11,7 +11,7 @@ from pydantic import TypeAdapter
 from adapters.format import Decoded, Fields
 from adapters.mapping.parts import gather
 from adapters.mapping.read import LINE
-from canonical.message import Message
+from canonical.message import Cancellation, Message
 from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.clients.code_lookup import Directory
@@ -43,7 +43,7 @@ class News(StrEnum):
 
     NEW = "new"
     SAME = "same"  # it was sent before, and is not sent again
-    CHANGED = "changed"  # it takes the place of what was sent before
+    CHANGED = "changed"  # it replaces or cancels what was sent before
     WRONG = "wrong"  # it cannot be sent
 
 
@@ -106,7 +106,8 @@ def _trade(view: View, parser: Parser, client: StaffClient, decoded: Decoded, so
     if not checked.problems and isinstance(items[0], Ready):
         meant = _settling_by_the_book(view, parser, client, items[0].submission)
         said = restated(view.connection, meant)
-        is_new = said is meant
+        first = meant.messages[0]
+        is_new = said is meant and first.replaces is None and not isinstance(first, Cancellation)
         news = News.SAME if said is None else News.NEW if is_new else News.CHANGED
         messages = said.messages if said is not None else ()
     lines = tuple(_lines(decoded, _understood(client, decoded, source), _to_mend(checked.problems)))

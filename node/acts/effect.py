@@ -1,0 +1,191 @@
+"""The effect of what a person sends: which kinds of action it amounts to, and for how much money.
+
+    effects_of(view, institution, raws)     one for each trade that the bytes speak of
+
+The bytes are read and rewritten as the node will do it, so the effect never depends on the way they came.
+"""
+
+import hashlib
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from decimal import Decimal
+from functools import partial
+from itertools import chain
+from typing import Final, NamedTuple
+
+from canonical.amounts import total
+from canonical.contracts.matching.v1.records import Change, Half, relationship
+from canonical.message import (
+    Affirmation,
+    AllocationResponse,
+    BlockResponse,
+    Cancellation,
+    ChangeResponse,
+    Message,
+    Role,
+)
+from canonical.submission import Submission
+from node.acts.reading import in_force
+from node.acts.restating import Group, Parts, block_in, figures_in
+from node.acts.trying import Foreseen, Simulation, simulate
+from node.clients.code_lookup import Directory
+from node.clients.parsing import Parser, Ready
+from node.clients.refusals import DirectReply
+from node.clients.staff import staff_client
+from node.history.by_reference import said_with
+from node.history.sides import change_asked, side, sides_of
+from node.inbound.steps.consent import is_consent
+from node.inbound.steps.rewrites import Sent, meaning
+from node.inspection.view import View
+from node.replica.application import entries_archived
+from node.settlement.standing_details import has_book
+from node.setup.page_settings import Act
+
+_Response = Affirmation | AllocationResponse | BlockResponse | ChangeResponse
+
+
+class Effect(NamedTuple):
+    """acts: empty for a new trade. amount: the larger of before and after; None without any net amount."""
+
+    acts: frozenset[Act]
+    amount: Decimal | None
+
+
+_UNKNOWN: Final = Effect(frozenset(Act), None)
+
+
+class _Trade(NamedTuple):
+    """A trade before the messages. own: the sender's statements in force. theirs: the other side's.
+
+    is_bound: the sender has agreed to some of theirs. change: a request that waits for the sender's consent.
+    """
+
+    role: Role
+    own: tuple[Group, ...]
+    theirs: tuple[Message, ...]
+    is_agreed: bool
+    is_bound: bool
+    change: Change | None
+
+
+def effects_of(view: View, institution: str, raws: Sequence[bytes]) -> Iterator[Effect]:
+    """Yield the effect on each trade. raws: one spreadsheet, or the parts of one action on one trade."""
+    network, connection = view.register.now, view.connection
+    contract = view.register.contracts.at(entries_archived(connection)).contract
+    parser = Parser(Directory(network), contract=lambda: contract)
+    client, books = staff_client(institution, network), partial(has_book, connection)
+    groups = list[Group]()
+    for raw in raws:
+        for item in parser.items(client, hashlib.sha256(raw).hexdigest(), raw):
+            if isinstance(item, Ready):
+                meant = meaning(Sent(connection, client, item, parser, lambda _: False, books))
+                if meant is not None:  # a message that would be rejected now may be accepted in a moment
+                    groups.append((meant if isinstance(meant, Submission) else item.submission).messages)
+            elif not isinstance(item, DirectReply):
+                yield _UNKNOWN
+    for said in [groups] if len(raws) > 1 and groups else [[group] for group in groups]:
+        yield _effect(view, institution, said)
+
+
+def _effect(view: View, institution: str, said: Sequence[Group]) -> Effect:
+    messages = tuple(chain.from_iterable(said))
+    simulation = simulate(view, institution, said)
+    trade = _trade_before(view, institution, messages, simulation)
+    return Effect(frozenset(_classify(trade, messages, simulation.foreseen)), _amount(trade, messages))
+
+
+def _trade_before(view: View, institution: str, messages: Group, simulation: Simulation) -> _Trade:
+    """Find the trade that messages name by a reference, or that the matching would put them into."""
+    connection, first = view.connection, messages[0]
+    is_broker = institution == first.broker.lei
+    role, other = (Role.BROKER, Role.INVESTOR) if is_broker else (Role.INVESTOR, Role.BROKER)
+    between = relationship(first.broker.lei or "", first.investor.lei or "")
+    withdrawn, answered = _withdrawn(messages), {m.answers for m in messages if isinstance(m, _Response)}
+    named = [half for name in withdrawn for half in sides_of(connection, between, role, name)]
+    named += (half for name in answered for half in sides_of(connection, between, other, name))
+    ids = {name for half in (*named, *simulation.halves) for name in (half.id, half.other) if name}
+    halves: list[Half] = [half for name in sorted(ids) if (half := side(connection, name)) is not None]
+    own = [group for half in halves if half.role is role for _, group in in_force(view, half)]
+    theirs = [group for half in halves if half.role is other for _, group in in_force(view, half)]
+    for name in withdrawn - {one.reference for group in own for one in group}:  # not on the ledger yet
+        own += (group for group in [next(said_with(connection, name, institution, first), ())] if group)
+    change = change_asked(connection, *halves)
+    return _Trade(
+        role=role,
+        own=tuple(own),
+        theirs=tuple(chain.from_iterable(theirs)),
+        is_agreed=any(half.agreed for half in halves),
+        is_bound=any(word.agreed for half in halves if half.role is other for word in half.words),
+        change=change if change is not None and change.by is other else None,
+    )
+
+
+def _withdrawn(messages: Group) -> set[str]:
+    """Return the references that messages cancel or replace."""
+    names = (one.cancels if isinstance(one, Cancellation) else one.replaces for one in messages)
+    return set(filter(None, names))
+
+
+def _classify(trade: _Trade, messages: Group, foreseen: Foreseen | None) -> Iterator[Act]:
+    """Yield every kind of action that the messages amount to."""
+    responses = [one for one in messages if isinstance(one, _Response)]
+    own, new = figures_in(chain.from_iterable(trade.own)), figures_in(messages)
+    is_refusal = not all(map(is_consent, responses))
+    if is_refusal:
+        yield Act.REFUSE
+    if any(isinstance(one, Cancellation) for one in messages):
+        yield Act.CANCEL
+    if _withdrawn(messages) or own.keys() & new.keys():
+        yield Act.CORRECT
+    if is_refusal:
+        return
+    if trade.change is not None:
+        yield Act.CANCEL if trade.change.cancels else Act.CONSENT
+    elif responses or _takes_their_figures(trade, messages, foreseen):
+        if own:
+            yield Act.ACCEPT
+        if not own or own.keys() < figures_in(trade.theirs).keys():
+            yield Act.CONFIRM if trade.role is Role.BROKER else Act.AFFIRM
+
+
+def _takes_their_figures(trade: _Trade, messages: Group, foreseen: Foreseen | None) -> bool:
+    """Tell whether statements agree with the other side's where the sender has not agreed so far."""
+    if trade.is_agreed or all(isinstance(one, Cancellation) for one in messages):
+        return False
+    own, new, theirs = (
+        _nets(figures_in(each)) for each in (chain.from_iterable(trade.own), messages, trade.theirs)
+    )
+    if (new & theirs) - own:
+        return True
+    if _withdrawn(messages):  # where the matching cannot tell yet, the correction may end the break
+        return bool(trade.theirs) and foreseen is not Foreseen.DIFFERS
+    return bool(theirs) and (foreseen is Foreseen.AGREES or (foreseen is Foreseen.FITS and bool(new)))
+
+
+def _nets(parts: Parts) -> set[tuple[str, str, Decimal]]:
+    return {(key, fund.net.currency, fund.net.amount) for key, funds in parts.items() for fund in funds}
+
+
+def _amount(trade: _Trade, messages: Group) -> Decimal | None:
+    """Return the largest value that the whole trade has for the sender, before or after the messages."""
+    withdrawn, before = _withdrawn(messages), tuple(chain.from_iterable(trade.own))
+    kept = (group for group in trade.own if not any(one.reference in withdrawn for one in group))
+    versions = [before, (*chain.from_iterable(kept), *messages)]
+    responds = any(isinstance(one, _Response) for one in messages)
+    if responds or trade.is_agreed or trade.is_bound or not any(map(figures_in, versions)):
+        versions.append(trade.theirs)
+    if trade.change is not None:
+        replaced = _withdrawn(trade.change.messages)
+        versions.append((*(m for m in trade.theirs if m.reference not in replaced), *trade.change.messages))
+    return max(map(_value, versions)) if any(map(figures_in, versions)) else None
+
+
+def _value(messages: Iterable[Message]) -> Decimal:
+    """Sum the net amounts, by currency, and return the largest; without any, quantity times price."""
+    every, nets = tuple(messages), defaultdict[str, list[Decimal]](list)
+    for fund in chain.from_iterable(figures_in(every).values()):
+        nets[fund.net.currency].append(abs(fund.net.amount))
+    if nets:
+        return max(map(total, nets.values()))
+    block = block_in(every)
+    return abs(block.quantity * block.price.value) if block is not None else Decimal(0)

@@ -1,0 +1,21 @@
+"""Whether two sets of names belong to one person, for rules that need two people."""
+
+import unicodedata
+from collections.abc import Iterable
+
+
+def is_same_person(names: Iterable[str], others: Iterable[str]) -> bool:
+    """Tell whether any of a person's names (sign-in name, full name) is among another's.
+
+    Case, width, spaces, punctuation and the order of given name and family name do not count.
+    """
+    return not _keys(names).isdisjoint(_keys(others))
+
+
+def _keys(names: Iterable[str]) -> set[str]:
+    keys = set[str]()
+    for name in names:
+        folded = unicodedata.normalize("NFKC", name).casefold()
+        words = "".join(" " if unicodedata.category(one)[0] in "CPZ" else one for one in folded).split()
+        keys |= {name, "".join(words), "".join(reversed(words)), "".join(sorted(words))}
+    return keys - {""}

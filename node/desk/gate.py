@@ -1,0 +1,109 @@
+"""The gate that everything passes which a person sends: it goes out, or waits for a second person.
+
+Buttons, bulk actions, uploads, typed rows and the API's actions each build a `Dispatch` and call `submit`.
+Only node.desk.approving sends past the gate, and only what a second person has approved.
+"""
+
+import asyncio
+import sqlite3
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Final, NamedTuple
+
+import structlog
+
+from adapters.link import Arrival
+from canonical.encoding import canonical_bytes
+from node.acts.approval import needs_approval
+from node.acts.effect import effects_of
+from node.casework.deed import BYTES_MAX, ID_CHARACTERS, MESSAGES_CHARACTERS, Deed, queue_deed, queue_proposal
+from node.clients.staff import staff_name
+from node.desk.topic import Answer, Told, Tools
+from node.inspection.view import View
+from node.people.person import Person
+from node.store.store import each
+
+INTAKE_SECONDS = 5.0
+_POLL_SECONDS: Final = 0.05
+_UNREAD: Final = "SELECT 1 FROM raw WHERE state = 'stored' AND +client = ? LIMIT 1"
+
+log = structlog.get_logger(__name__)
+
+
+class Dispatch(NamedTuple):
+    """An action on one trade, or a spreadsheet: it is sent or held as a whole.
+
+    record: says who has sent it. propose: builds the proposal that a colleague sees if it is held.
+    """
+
+    arrivals: tuple[Arrival, ...]
+    record: Deed
+    propose: Callable[[], Deed]
+
+
+async def submit(tools: Tools, person: Person, dispatches: Sequence[Dispatch]) -> Answer:
+    """Send each dispatch, or propose it where the firm's rules ask for a second person.
+
+    The caller holds the firm's lock for trades. more: "waiting", how many were proposed; or "too_large" where
+    one does not fit into a proposal, and nothing was done.
+    """
+    institution = person.rights.institution
+    rules = tools.settings.page.approvals if tools.settings.page is not None else ()
+    rules = tuple(rule for rule in rules if rule.institution == institution)
+
+    def decide() -> list[Deed | None]:
+        with tools.view() as view:
+            effects = (effects_of(view, institution, [a.raw for a in one.arrivals]) for one in dispatches)
+            held = [any(needs_approval(rules, effect) for effect in found) for found in effects]
+        return [one.propose() if is_held else None for one, is_held in zip(dispatches, held, strict=True)]
+
+    decided: Sequence[Deed | None] = await asyncio.to_thread(decide) if rules else [None] * len(dispatches)
+    proposals = [one for one in decided if one is not None]
+    if not all(map(_fits, proposals)):
+        return Answer(Told.FORBIDDEN, {"too_large": True})
+    free = [one for one, proposal in zip(dispatches, decided, strict=True) if proposal is None]
+    records = [one.record for one in free]
+    await tools.store.write(partial(_queue, proposals=proposals, records=records))  # first: who has sent it
+    tools.queued.set()
+    await asyncio.gather(*(tools.receive(arrival) for one in free for arrival in one.arrivals))
+    for deed in proposals:
+        log.info("page_proposed", person=person.name, act=deed.act, trade=deed.trade)
+    for deed in records:
+        log.info("page_acted", person=person.name, act=deed.act, trade=deed.trade, position=deed.position)
+    return Answer(Told.PROPOSED if proposals else Told.DONE, {"waiting": len(proposals)})
+
+
+def _fits(proposal: Deed) -> bool:
+    room = BYTES_MAX - ID_CHARACTERS  # a repeated proposal gets a longer id
+    return len(proposal.messages) <= MESSAGES_CHARACTERS and len(canonical_bytes(proposal)) <= room
+
+
+def _queue(connection: sqlite3.Connection, proposals: Sequence[Deed], records: Sequence[Deed]) -> None:
+    for deed in proposals:
+        queue_proposal(connection, deed)
+    for deed in records:
+        queue_deed(connection, deed)
+
+
+async def wait_for_intake(tools: Tools, institution: str) -> bool:
+    """Wait until the node has read all that a firm's people have sent; False if that takes too long.
+
+    Until then a row that corrects one of those messages would pass for a new trade.
+    """
+
+    def is_busy() -> bool:
+        with tools.view() as view:
+            return has_unread_messages(view, institution)
+
+    loop = asyncio.get_running_loop()
+    end = loop.time() + INTAKE_SECONDS
+    while await asyncio.to_thread(is_busy):
+        if loop.time() > end:
+            return False
+        await asyncio.sleep(_POLL_SECONDS)
+    return True
+
+
+def has_unread_messages(view: View, institution: str) -> bool:
+    """Tell whether something that a firm's people have sent is stored and not read yet."""
+    return bool(each(view.connection, _UNREAD, staff_name(institution)))
