@@ -10,6 +10,7 @@ from pathlib import Path
 from aiomqtt import Client as Subscriber
 from fix_certificates import Identity, identity
 from fix_peers import free_port, until
+from founding import lei
 from memory_ledger import MemoryLedger
 from mqtt_broker import Broker
 from page_people import cookie_of
@@ -151,6 +152,20 @@ async def test_what_changes_while_the_node_starts_is_told(tmp_path: Path) -> Non
     operator = Operator(folder, 0)
     async with served(folder, lambda: operator.replace("people/trial.toml", "operate", "approve")):
         assert "person trial has other rights" in await operator.reloads()
+
+
+async def test_an_approval_rule_for_an_unknown_institution_is_an_error(tmp_path: Path) -> None:
+    folder = tmp_path / "node"
+    assert yakujo("init", folder).returncode == 0
+    operator = Operator(folder, 0)
+    async with served(folder):
+        operator.replace(
+            "node.toml", "approvals = []", f'approvals = [{{ institution = "{lei("NOBODY")}" }}]'
+        )
+        for command in ("check", "reload"):
+            ended = await operator.types(command)
+            assert ended.returncode != 0
+            assert "protects nobody" in " ".join((ended.stdout + ended.stderr).split())
 
 
 async def is_signed_out_when_removed(operator: Operator, cookie: str) -> None:

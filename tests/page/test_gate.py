@@ -82,23 +82,28 @@ class Firm(NamedTuple):
 
     @property
     def desk(self) -> Desk:
+        """The node's desk."""
         assert self.node.desk is not None
         return self.node.desk
 
     def require(self, *acts: str) -> None:
+        """Ask for a second person for these actions, from the threshold on."""
         rule = ApprovalSettings(institution=self.lei, acts=tuple(map(Act, acts)), above=THRESHOLD)
         page = PageSettings(port=1, approvals=(rule,))
         self.desk.take_over(self.node.settings.model_copy(update={"page": page}))
 
     def count_sent(self) -> int:
+        """Count what the firm's people have sent."""
         return self.node.rows("SELECT COUNT(*) FROM raw WHERE client = ?", staff_name(self.lei))[0][0]
 
     def last_proposal(self) -> str:
+        """Return the id of the latest proposal."""
         with closing(self.node.reading()) as connection:
             return [one.deed.id for one in deeds(connection, self.lei) if one.deed.did is Did.PROPOSED][-1]
 
-    async def approve(self, proposal: str = "", name: str = "suzuki") -> Told:
-        what = {"proposal": proposal or self.last_proposal(), "approves": "Y"}
+    async def approve(self, name: str = "suzuki") -> Told:
+        """Approve the latest proposal."""
+        what = {"proposal": self.last_proposal(), "approves": "Y"}
         return (await self.desk.do(person(name, self.lei, "approve"), "answer", what)).told
 
 
@@ -217,7 +222,7 @@ async def send_sheet(firm: Firm, kind: str, way: str, number: int, commission: s
 
 
 @pytest.mark.parametrize(("kind", "way", "before", "after", "waits"), list(cases()))
-async def test_every_way_to_send_every_action(  # noqa: PLR0917 - the table's columns
+async def test_every_way_to_send_every_action(
     scene: Scene, firms: dict[str, Firm], kind: str, way: str, before: str, after: str, *, waits: bool
 ):
     firm = firms[BROKER if kind == "confirm" else INVESTOR]
@@ -246,7 +251,7 @@ async def test_every_way_to_send_every_action(  # noqa: PLR0917 - the table's co
         ("new", "upload", list(Act), False),
     ],
 )
-async def test_a_rule_holds_the_actions_that_it_names(  # noqa: PLR0917 - the table's columns
+async def test_a_rule_holds_the_actions_that_it_names(
     scene: Scene, firms: dict[str, Firm], kind: str, way: str, rule: list[str], *, waits: bool
 ):
     number = await prepare(scene, kind, LARGE, "50000001")
@@ -341,7 +346,11 @@ async def test_nobody_approves_an_own_proposal_under_another_spelling(scene: Sce
     assert await firms[INVESTOR].approve(name=" ＴＡＮＡＫＡ") is Told.FORBIDDEN
 
 
-@pytest.mark.parametrize("lines", ["a,b\n" + "x" * 200_000, "a," * 50_000 + "\n" + "1\n" * 50_000], ids=len)
+@pytest.mark.parametrize(
+    "lines",
+    ["a,b\n" + "x" * 200_000, "a,b,c\n" * 3_000 + "x" * 200_000, "a,b,c\n" * 30_000 + "a," * 100_000],
+    ids=len,
+)
 async def test_typed_text_that_is_too_large_for_a_table_is_not_sent(firms: dict[str, Firm], lines: str):
     browser = firms[INVESTOR].browser
     shown = await browser.get((await browser.post("/send", lines=lines)).to)

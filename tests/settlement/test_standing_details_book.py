@@ -105,6 +105,18 @@ async def test_an_allocation_that_names_only_accounts_settles_by_the_book(scene:
         assert scene.sp2.rows(BOOK) == known
 
 
+@pytest.mark.parametrize("typed", ["hanako tanaka", "Ｔａｎａｋａ,　Ｈａｎａｋｏ", "HanakoTanaka", "TANAKA"])
+async def test_nobody_approves_own_details_under_another_spelling(scene: Scene, typed: str):
+    """`yakujo propose details --person` takes the name as it is typed."""
+    author = TANAKA.model_copy(update={"name": typed, "full_name": typed})
+    same = TANAKA.model_copy(update={"full_name": "Hanako Tanaka"})
+    async with running(scene):
+        await scene.settled()
+        change = await proposed(scene.sp2, author, **OF_F1)
+        assert await asked(scene.sp2, same, "answer details", change=change, approves="Y") is Told.FORBIDDEN
+        assert await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y") is Told.DONE
+
+
 async def test_a_later_sp_and_an_upgraded_one_get_the_whole_book(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):

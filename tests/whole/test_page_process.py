@@ -61,6 +61,9 @@ async def test_the_pages_own_process_has_the_node_do_it(tmp_path: Path):
                 path, offer = forms[0]
                 assert (await browser.post(path, offer=offer)).to.endswith("?told=done")
                 assert (await browser.post(path, offer="unknown")).to.endswith("?told=changed")
+                say = path.replace("/act", "/say")
+                assert (await browser.post(say, saying="note", text="x" * 65_420)).status == 409
+                assert (await browser.post(say, saying="note", text="Called.")).to.endswith("done#notes")
         finally:
             serving.cancel()
             await asyncio.gather(serving, return_exceptions=True)

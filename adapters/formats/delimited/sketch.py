@@ -36,6 +36,7 @@ _USUAL: Final = (  # columns by which a workbook's sheet is known: those of trad
     ),
 )
 _TOTALS: Final = frozenset(("合計", "総計", "小計", "total", "grandtotal", "subtotal"))
+_WIDTH_MAX: Final = 16_384  # columns, as in Excel
 _HEADER_ROWS_MAX: Final = 50
 _ROWS_MAX: Final = 1_000  # more of them teach little
 _DAMAGED_MAX: Final = 5  # times as many characters beyond ASCII are sound, where a text is in UTF-8
@@ -55,11 +56,10 @@ def sketch(raw: bytes, _: Described) -> Sketch | None:
         delimiter = _delimiter(text)
         if not delimiter or text.lstrip()[:1] in ("<", "{", "["):
             return None
-        lines = csv.reader(_usually_quoted(text, delimiter), delimiter=delimiter)
-        rows = [[said_in(cell) for cell in row] for row in lines if any(cell.strip() for cell in row)]
+        rows = _of_text(text, delimiter)
         layout |= {"delimiter": delimiter} if delimiter != "," else {}
     width = max(map(len, rows), default=0)
-    if width < _WIDTH_MIN:
+    if not _WIDTH_MIN <= width <= _WIDTH_MAX:
         return None
     layout["encoding"] = "utf-8" if encoding.startswith("utf") else "cp932"
     at = _header_at(rows, width)
@@ -95,6 +95,15 @@ def sketch(raw: bytes, _: Described) -> Sketch | None:
         _note_count(counted - len(below) + 1, layout, remarks)
     layout |= {"required": []} if at is not None else {}
     return Sketch(layout, columns, remarks, groups=True)
+
+
+def _of_text(text: str, delimiter: str) -> list[list[str]]:
+    """Return the rows that are not empty; none where a field is longer than the csv module takes."""
+    lines = csv.reader(_usually_quoted(text, delimiter), delimiter=delimiter)
+    try:
+        return [[said_in(cell) for cell in row] for row in lines if any(cell.strip() for cell in row)]
+    except csv.Error:
+        return []
 
 
 def _note_count(besides: int, layout: dict[str, Any], remarks: dict[str, str]) -> None:
@@ -165,7 +174,10 @@ def _delimiter(text: str) -> str:
     lines = [line for line in text.splitlines()[:_ROWS_MAX] if line.strip()]
     best, found = 0, ""
     for delimiter in (*DELIMITERS, *_OTHER_DELIMITERS):
-        widths = Counter(len(row) for row in csv.reader(lines, delimiter=delimiter))
+        try:
+            widths = Counter(len(row) for row in csv.reader(lines, delimiter=delimiter))
+        except csv.Error:  # a field is longer than the csv module takes
+            widths = Counter[int]()
         width, often = max(widths.items(), key=lambda one: one[0] * one[1] * (one[0] > 1), default=(0, 0))
         is_other = delimiter in _OTHER_DELIMITERS
         if is_other and (width < _OTHER_WIDTH_MIN or often < len(lines)):
