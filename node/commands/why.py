@@ -11,7 +11,6 @@ import typer
 from rich.console import Console
 from rich.table import Table
 
-from canonical.diagnosis.written import grouped
 from node.commands.options import HERE, AsJson, Folder, print_json, readable_settings
 from node.commands.plain_table import on_one_line
 from node.commands.sentence import Sentence
@@ -30,6 +29,7 @@ from node.overview.grouping import DAYS
 from node.overview.japanese import with_days
 from node.overview.telling import why as told_why
 from node.overview.today import FigurePair, Why
+from node.overview.values import format_value
 from node.trade_index.asked import CHARACTERS_MAX, Search, SearchRefusedError
 from node.trade_index.file import IndexUnusableError
 from node.trade_index.folded import folded
@@ -145,7 +145,10 @@ def _figures(one: Why, *, japanese: bool) -> Table:
     count = len(one.figures)
     shown = count if count <= FIGURES_MAX else FIGURES_MAX - 1
     for figure in one.figures[:shown]:
-        values = [on_one_line(grouped(value or nothing)) for value in (figure.yours, figure.theirs)]
+        values = [
+            on_one_line(format_value(figure.field, value or nothing))
+            for value in (figure.yours, figure.theirs)
+        ]
         if japanese and figure.field in DAYS:
             values = list(map(with_days, values))
         table.add_row(_name(figure, japanese=japanese), *values)

@@ -9,7 +9,6 @@ from canonical.calculation.arithmetic import gross_of
 from canonical.currencies import MINOR_UNITS
 from canonical.diagnosis.cause import Aspect
 from canonical.diagnosis.cause import Kind as CauseKind
-from canonical.diagnosis.written import grouped
 from canonical.message import Kind, Role
 from canonical.result import Difference, FundState, parting
 from canonical.rules.rounding import Mode
@@ -17,6 +16,7 @@ from node.overview.facts import OpenTrade, Reader, Refusal
 from node.overview.reasons import Kind as ReasonKind
 from node.overview.reasons import Parted, Reason, reason_of
 from node.overview.today import Acts
+from node.overview.values import format_value
 
 _FIGURES = (Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION)
 _WAYS = (Aspect.ROUNDING, Aspect.DECIMALS, Aspect.LEVEL, Aspect.SPREAD_BY, Aspect.REMAINDER)
@@ -251,7 +251,7 @@ def _corrected(trade: OpenTrade, fund: FundState | None, reader: Role) -> str | 
 def values_of(parted: Parted | Difference, reader: Role) -> tuple[str | None, str | None]:
     """Both values of a difference, the reader's first, as people read them."""
     yours, theirs = stated_by(parted, reader)
-    return grouped(yours or "") or None, grouped(theirs or "") or None
+    return format_value(parted.field, yours or "") or None, format_value(parted.field, theirs or "") or None
 
 
 def stated_by(parted: Parted | Difference, reader: Role) -> tuple[str | None, str | None]:

@@ -18,7 +18,6 @@ from canonical.contracts.matching.v1.statements import figures_of
 from canonical.diagnosis.english import FEES as ENGLISH_FEES
 from canonical.diagnosis.japanese import FEES as JAPANESE_FEES
 from canonical.diagnosis.written import grouped
-from canonical.identifiers import LinkKind
 from canonical.message import Kind, Role
 from canonical.result import Difference, parting
 from canonical.rules import SETTLEMENT_FIELDS
@@ -26,6 +25,7 @@ from node.api.shown_trades import FundShown, SaidOfTrade, TradeShown
 from node.overview import english, japanese
 from node.overview.facts import OTHER
 from node.overview.today import Words
+from node.overview.values import format_value
 from node.page.digits import Pieces, marked
 
 _ORDER = ("quantity", "price", "gross", "commission", "consumption_tax", "fees", "accrued", "net")
@@ -34,7 +34,6 @@ _STEPS = {
     StepName.COMMISSION: "commission",
     StepName.CONSUMPTION_TAX: "consumption_tax",
 }
-_NAMES = ("instrument", "isin", "japan_code", "venue", *LinkKind)  # which may be digits, and are no figures
 _SUM = frozenset("0123456789.x+-/ ")  # the same in every language
 
 Texts = Mapping[str, str]
@@ -220,7 +219,7 @@ def place_of(name: str) -> tuple[int, str]:
 
 def row_of(name: str, yours: str, theirs: str, by_rules: Texts, *, differs: bool) -> Row:
     """A figure as both sides have it."""
-    ours, others = (value if name in _NAMES else grouped(value) for value in (yours, theirs))
+    ours, others = (format_value(name, value) for value in (yours, theirs))
     pieces = marked(ours, others) if differs else (marked(ours, ours)[0], marked(others, others)[0])
     return Row(
         field=name,
