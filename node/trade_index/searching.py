@@ -53,8 +53,14 @@ _FIGURE = re.compile(rf"[0-9]{{1,{DIGITS_MAX}}}(?:\.[0-9]{{1,10}})?")
 _DAY = re.compile(r"20\d{6}")
 _DASHES = re.compile(r"[‐‒–—−]|(?<=[a-z0-9])ー(?=[a-z0-9])")  # as Japanese keyboards write a hyphen
 _HAS = """
-    SELECT 1 FROM (SELECT rowid AS found FROM letters WHERE letters MATCH ? LIMIT ?)
-    CROSS JOIN shown ON number = found WHERE instr(words, ?) LIMIT 1
+    SELECT 1 FROM (
+        SELECT trade.number AS found FROM letters CROSS JOIN trade ON trade.number = letters.rowid
+        WHERE letters MATCH ? AND relationship IN (SELECT value FROM json_each(?)) LIMIT ?
+    ) CROSS JOIN shown ON number = found WHERE instr(words, ?) LIMIT 1
+"""
+_BY_ID = """
+    SELECT trade.number FROM half CROSS JOIN trade ON trade.number = half.trade
+    WHERE half.id = ? AND relationship IN (SELECT value FROM json_each(?))
 """
 _OTHERS = """
     SELECT relationship, CASE ?1 WHEN broker THEN investor ELSE broker END FROM relationship
@@ -108,6 +114,7 @@ class _Query:
         self._letters: list[str] = []
         self._before = _LAST if asked.before is None else asked.before
         self._others = dict(each(index, _OTHERS, institution))
+        self._relationships = json.dumps(sorted(self._others))
         self._is_by_day = False
         self._is_by_price = False
         self._of_trade(asked)  # first: SQLite looks in this order
@@ -187,7 +194,7 @@ class _Query:
 
     def _of_word(self, word: str) -> None:
         """A word may be a part of a reference, a code, or a part of a name."""
-        trade = self._index.execute("SELECT trade FROM half WHERE id = ?", (word,)).fetchone()
+        trade = self._index.execute(_BY_ID, (word, self._relationships)).fetchone()
         if trade is not None:
             self._add("trade.number = ?", trade[0])
             return
@@ -210,7 +217,7 @@ class _Query:
 
     def _of_figure(self, figure: Decimal, word: str = "") -> None:
         """An amount or a quantity. Where the institution has no such one, it may be a day, or is a price."""
-        parts, others = in_parts(figure), json.dumps(sorted(self._others))
+        parts, others = in_parts(figure), self._relationships
         if Decimal(parts) == figure * PARTS and self._index.execute(_HAS_FIGURE, (parts, others)).fetchone():
             self._add(_IS_FIGURE, parts)
         elif day := _day_in(word):
@@ -220,10 +227,11 @@ class _Query:
             self._add(_IS_PRICE, plain(figure))
 
     def _has(self, word: str) -> bool:
-        """Whether a trade has a word for a part of a reference, or as a code."""
+        """Whether a trade of the institution has a word for a part of a reference, or as a code."""
         if len(word) < _LETTERS:
             word = f"\n{word}\n"
-        return self._index.execute(_HAS, (_letters_of(word), _COMMON, word)).fetchone() is not None
+        values = _letters_of(word), self._relationships, _COMMON, word
+        return self._index.execute(_HAS, values).fetchone() is not None
 
     def _any_part(self, parts: list[str]) -> None:
         """One of some parts stands among a trade's words."""

@@ -213,3 +213,17 @@ def test_too_much_is_refused(index: TradeIndex):
         assert caught.value.reason is reason
     with pytest.raises(SearchRefusedError):
         index.search(BROKER, Search(reference="x" * 201))
+
+
+def test_another_firms_reference_does_not_change_a_search(tmp_path: Path):
+    days = Days(tmp_path / STORE_FILE)
+    days.say(BROKER, *noticed("OWN", funds=("F9 7000",), quantity="7000"), at="09:00:00")
+    days.say(BROKER, *noticed("X7000"), at="10:00:00", investor=RIVAL)
+    days.write_state()
+    with closing(connect(tmp_path / STORE_FILE)) as connection:
+        query = "INSERT INTO decided SELECT position, x'00', '', 'final', 0, 'matching/1:' FROM said"
+        connection.execute(query)
+    with TradeIndex(tmp_path) as index, viewed(tmp_path) as view:
+        index.catch_up(view, LONG)
+        assert names(index, Search(words=("7000",)), INVESTOR) == ["B-OWN"]
+        assert names(index, Search(words=("7000",)), RIVAL) == ["B-X7000"]
