@@ -5,7 +5,6 @@
 answers one question after the other, for as long as the node that started it lives. See node.api.processes.
 """
 
-import os
 import pickle
 import signal
 import sqlite3
@@ -20,6 +19,7 @@ import structlog
 from adapters.crash_report import place_of
 from adapters.links.http.call import RefusedError, refused
 from node.base.logs import configure_logging
+from node.base.priority import lower_priority
 from node.inspection.view import View
 from node.network.network_file import Network
 from node.setup.settings import NodeSettings
@@ -67,8 +67,7 @@ def main() -> None:
     """Answer what comes on standard input. All of it is from the node that started this process."""
     configure_logging()
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # of a terminal: the node ends this process
-    with suppress(OSError):
-        os.nice(_LESS_URGENT)  # the node's own work comes first
+    lower_priority(_LESS_URGENT)  # the node's own work comes first
     replies, sys.stdout = sys.stdout.buffer, sys.stderr
     with suppress(EOFError):  # the node has ended
         settings, network, seconds_max = pickle.load(sys.stdin.buffer)  # noqa: S301 - from the node

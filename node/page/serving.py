@@ -23,6 +23,7 @@ from node.api.questions import Questions
 from node.base.garbage_collection import rare_collections
 from node.base.logs import configure_logging, take_over_errors
 from node.base.named_tasks import run_together
+from node.base.priority import lower_priority
 from node.desk.topic import Answered
 from node.inspection.view import network_now
 from node.network.network_file import Network
@@ -127,8 +128,7 @@ def main() -> None:
     """Serve what the node on the other end of the standard input says."""
     configure_logging()
     take_over_errors()
-    with suppress(OSError):
-        os.nice(_LESS_URGENT)  # the node's own work comes first
+    lower_priority(_LESS_URGENT)  # the node's own work comes first
     to_node, sys.stdout = partial(_write_all, sys.stdout.fileno()), sys.stderr
     with rare_collections():
         asyncio.run(_run(Asking(to_node)))

@@ -31,6 +31,7 @@ from adapters.toml_text import toml_of
 from adapters.unreadable import unreadable
 from canonical.identifiers import Bic, Lei
 from canonical.message import Kind
+from node.base.cpu_quota import cpu_quota
 from node.base.toml_files import WHOLE, faults_of
 from node.setup.addresses import MailAddress, WebAddress
 from node.setup.page_settings import CLOSED, PageSettings, Port
@@ -54,8 +55,9 @@ PROCESSES_USUAL_MAX = 8  # more would wait for the one that writes
 
 
 def processors() -> int:
-    """How many this process may use; on macOS, how many there are."""
-    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    """Count the processors that this process may use, by its affinity and its CPU quota."""
+    count = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    return min(count, cpu_quota() or count)
 
 
 def usual_processes(count: int) -> int:

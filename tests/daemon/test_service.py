@@ -60,6 +60,27 @@ def test_units_are_sound_and_closed(tmp_path: Path) -> None:
         assert float(exposure) <= EXPOSURE_MAX
 
 
+def system_calls(name: str) -> set[str]:
+    """Expand a name of SystemCallFilter=, as systemd lists it."""
+    if not name.startswith("@"):
+        return {name}
+    listed = subprocess.run(
+        ["systemd-analyze", "syscall-filter", name], capture_output=True, text=True, check=True
+    ).stdout
+    return set[str]().union(*map(system_calls, re.findall(r"^ +([@\w-]+)$", listed, re.MULTILINE)))
+
+
+@analysed
+def test_the_unit_lets_processes_lower_their_priority_and_limits() -> None:
+    """Later lines of SystemCallFilter= add to the first one, or take from it with a tilde."""
+    allowed, unit = set[str](), Path(__file__).parents[2] / "systemd" / "yakujo.service"
+    for denies, names in re.findall(r"^SystemCallFilter=(~?)(.*)$", unit.read_text(), re.MULTILINE):
+        calls = set[str]().union(*map(system_calls, names.split()))
+        allowed = allowed - calls if denies else allowed | calls
+    assert {"getpriority", "setpriority", "prlimit64"} <= allowed
+    assert "sched_setscheduler" not in allowed
+
+
 def test_a_long_start_asks_for_time(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """While a store is examined for minutes, systemd hears in time that it has to go on waiting."""
     heard: list[bytes] = []

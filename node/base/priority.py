@@ -1,0 +1,16 @@
+"""Lets a process that serves readers give way to the node's own work."""
+
+import os
+
+import structlog
+
+log = structlog.get_logger(__name__)
+
+
+def lower_priority(increment: int) -> None:
+    """Raise this process's nice value, and log where the system forbids that."""
+    try:
+        os.nice(increment)
+    except OSError as error:
+        remedy = "allow the system call setpriority, as the unit from `yakujo install` does"
+        log.warning("a process cannot lower its priority", reason=error.strerror, remedy=remedy)
