@@ -267,6 +267,7 @@ def _duties(  # noqa: PLR0917 - what `serve` has made
         handlers,
         ring,
         store,
+        data_folder=settings.data_folder,
         today=today,
         queued=queued,
         caught_up=replica.caught_up,

@@ -10,6 +10,7 @@ import time
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 import structlog
@@ -25,6 +26,7 @@ from node.register.ledger_time import Clock, machine_clock
 from node.replica.application import Handlers, entries_archived
 from node.replica.reminders import Reminders
 from node.settlement.silent_custodians import tell_silent_custodians
+from node.sheets.kept import delete_expired_uploads, delete_uploads
 from node.store.store import Job, Result, Store
 
 AGAIN = 0.1  # of the pace, while a deadline is being told
@@ -65,6 +67,7 @@ class Duties:
         ring: KeyRing,
         store: Store,
         *,
+        data_folder: Path,
         today: Callable[[], datetime.date],
         queued: asyncio.Event,
         caught_up: asyncio.Event,
@@ -76,6 +79,7 @@ class Duties:
         self._handlers = handlers
         self._ring = ring
         self._store = store
+        self._data_folder = data_folder
         self._today = today
         self._queued = queued
         self._caught_up = caught_up
@@ -89,8 +93,9 @@ class Duties:
 
     async def run(self) -> None:
         """Do them until cancelled."""
-        await self._caught_up.wait()
         async with asyncio.TaskGroup() as group:
+            group.create_task(self._supervise("uploads", self._expire_uploads), name="uploads")
+            await self._caught_up.wait()
             group.create_task(self._sign_checkpoints(), name="checkpoints")
             group.create_task(self._announce_keys(), name="keys of coming days")
             group.create_task(self._announce_contracts(), name="installed contracts")
@@ -101,6 +106,12 @@ class Duties:
                 ("custodians", self._follow_custodians),
             ):
                 group.create_task(self._supervise(name, task), name=name)
+
+    async def _expire_uploads(self) -> None:
+        """Delete old uploads, also while the ledger is away."""
+        while True:
+            await asyncio.to_thread(delete_expired_uploads, self._data_folder)
+            await asyncio.sleep(self._pace.watch)
 
     async def _sign_checkpoints(self) -> None:
         members = [member.sp for member in self._handlers.register.genesis.members]
@@ -172,6 +183,7 @@ class Duties:
             return
         if await self._store.empty_log():  # else at the next turn: somebody reads an older state
             await asyncio.to_thread(self._forget)
+            await asyncio.to_thread(delete_uploads, self._data_folder, lei)
             await asyncio.to_thread(self._ring.destroy_day, lei, day)
             log.info("the key of a day is destroyed", day=day.isoformat())
 

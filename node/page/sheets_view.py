@@ -1,5 +1,6 @@
 """Lists of trades that a reader sends: dropped or typed, looked at row by row, and then sent."""
 
+import asyncio
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
@@ -29,7 +30,7 @@ from node.page.uploads import MULTIPART, file_in
 from node.page.views import Reader, Shown, View
 from node.sheets.columns import COLUMN, PARTY
 from node.sheets.japanese import mistake
-from node.sheets.kept import keep, kept
+from node.sheets.kept import discard_sent, keep, kept
 from node.sheets.look import OF, List, Look, looked_at
 from node.sheets.mapping import BYTES_MAX, ROWS_MAX
 from node.sheets.rows import Cell, Trade
@@ -108,7 +109,7 @@ def routes(guard: Guard, sources: Sources, asking: Asking | None) -> tuple[Route
     room = BYTES_MAX + 100_000  # for the other fields; what is too large is told as a look
     return (
         guard.act(PATH, Right.ACT, partial(_take, sources), room, bodies=(MULTIPART, FORM)),
-        guard.act(f"{PATH}/{{name}}/now", Right.ACT, partial(_send, asking)),
+        guard.act(f"{PATH}/{{name}}/now", Right.ACT, partial(_send, sources, asking)),
     )
 
 
@@ -136,7 +137,7 @@ def _to(place: str) -> Reply:
 
 async def _look(sources: Sources, call: Call, reader: Reader) -> Shown:
     name, institution = call.names["name"], reader.rights.institution
-    given = kept(sources.settings.data_folder, institution, name)
+    given = await asyncio.to_thread(kept, sources.settings.data_folder, institution, name)
     if given is None:
         return Shown("no_list.html", status=HTTPStatus.NOT_FOUND)
     told = _told(call.asked)
@@ -213,13 +214,15 @@ _NAMES: Final = {
 }
 
 
-async def _send(asking: Asking | None, call: Call, reader: Reader, form: Form) -> Reply:
+async def _send(sources: Sources, asking: Asking | None, call: Call, reader: Reader, form: Form) -> Reply:
     """Send it, and show the list again, with what has become of it."""
     name, told = call.names["name"], _told(call.asked)
     said = Told.LATER
     if asking is not None:
         what = {"list": name, "told": told, "seen": form.get("seen", "")}
         said, more = await asking.ask(reader.person.name, "list", what)
+        upload = sources.settings.data_folder, reader.rights.institution, name
+        await asyncio.to_thread(discard_sent, *upload, form.get("seen", ""))
         if more.get("too_large"):
             return _to(f"{PATH}/{name}?{urlencode({**told, 'sent': 'too_large'})}")
     return _to(f"{PATH}/{name}?{urlencode({**told, 'sent': said})}")

@@ -1,45 +1,128 @@
-"""Lists that were dropped onto the page and not sent yet: files that this user alone may read, for a day."""
+"""Spreadsheets uploaded to the page: private files in data/lists, kept until they are sent, at most a day.
+
+Once the store has a spreadsheet, as sent or as proposed for approval, its file holds only a digest. The page
+then reads the rows from the store, which purges them with their day.
+"""
 
 import hashlib
+import os
+import re
+import sqlite3
 import time
-from contextlib import suppress
-from datetime import UTC, datetime
+from collections.abc import Iterator
+from contextlib import closing, suppress
+from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 from typing import Final
 
-from node.base.private_file import write_private
-from node.clients.sent_sheet import SheetHead, opened, packed
-from node.sheets.look import List
+import structlog
 
+from node.base.private_file import write_private
+from node.casework.deed import Did, deeds
+from node.clients.sent_sheet import SheetHead, opened, packed
+from node.clients.staff import staff_name
+from node.sheets.look import List
+from node.sheets.proposed import OF_MANY, proposal_bytes
+from node.store.store import STORE_FILE, each, read_store
+
+FOLDER: Final = "lists"
 KEPT_SECONDS: Final = 86_400
 FILES_MAX: Final = 50  # of an institution
-_NAME_CHARACTERS: Final = 64
+_DIGEST: Final = re.compile(r"[0-9a-f]{64}")
+_SENT: Final = (
+    "SELECT bytes FROM raw WHERE client = ? AND origin >= 'list:' AND origin < 'list;' AND origin LIKE ?"
+    " LIMIT 1"
+)
+
+log = structlog.get_logger(__name__)
 
 
 def keep(data_folder: Path, institution: str, given: List) -> str:
-    """Keep a list until it is sent; the name by which `kept` finds it. What is old goes."""
-    folder = data_folder / "lists" / institution
+    """Save an upload, and return the name by which `kept` finds it. The oldest beyond the limit go."""
+    folder = data_folder / FOLDER / institution
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    raw = packed(SheetHead(name=given.name, mapping={}), given.file)
-    name = hashlib.sha256(raw).hexdigest()
-    write_private(folder / name, raw)
-    files = sorted((path for path in folder.iterdir() if path.name != name), key=_age)
-    for number, path in enumerate(files, start=1):
-        if number >= FILES_MAX or _age(path) > KEPT_SECONDS:
-            path.unlink(missing_ok=True)
+    content = _pack(given)
+    name = _digest(content)
+    write_private(folder / name, content)
+    others = sorted((path for path in folder.iterdir() if path.name != name), key=_age)
+    for path in others[FILES_MAX - 1 :]:
+        path.unlink(missing_ok=True)
     return name
 
 
 def kept(data_folder: Path, institution: str, name: str) -> List | None:
-    """A list that somebody of an institution has dropped; None where there is none such, or no more."""
-    if len(name) != _NAME_CHARACTERS or not name.isalnum():
+    """Return an institution's upload; None where it is unknown, expired or destroyed."""
+    path = data_folder / FOLDER / institution / name
+    if not _DIGEST.fullmatch(name) or _age(path) > KEPT_SECONDS:
         return None
-    path = data_folder / "lists" / institution / name
     with suppress(FileNotFoundError):
-        head, file = opened(path.read_bytes())
-        dropped = datetime.fromtimestamp(path.stat().st_mtime, UTC).date()
-        return List(head.name, file, dropped) if head is not None else None
+        content, day = path.read_bytes(), datetime.fromtimestamp(path.stat().st_mtime, UTC).date()
+        head, file = opened(content)
+        if head is not None:
+            return List(head.name, file, day)
+        return _find_stored(data_folder, institution, content.decode(errors="replace"), day)
     return None
+
+
+def discard_sent(data_folder: Path, institution: str, name: str, mark: str) -> None:
+    """Delete an upload's contents if the store has them. mark: the `Look.mark` of what was sent."""
+    given = kept(data_folder, institution, name)
+    if given is None or given.day is None or _find_stored(data_folder, institution, mark, given.day) != given:
+        return
+    path = data_folder / FOLDER / institution / name
+    with suppress(FileNotFoundError):
+        uploaded = path.stat().st_mtime
+        write_private(path, mark.encode())
+        os.utime(path, (uploaded, uploaded))
+
+
+def delete_expired_uploads(data_folder: Path) -> None:
+    """Delete every institution's uploads that are older than a day."""
+    for path in (data_folder / FOLDER).glob("*/*"):
+        _delete(path, older_than=KEPT_SECONDS)
+
+
+def delete_uploads(data_folder: Path, institution: str) -> None:
+    """Delete all uploads of an institution that destroys a day: any of them may list that day's trades."""
+    for path in (data_folder / FOLDER / institution).glob("*"):
+        _delete(path)
+
+
+def _find_stored(data_folder: Path, institution: str, mark: str, day: date) -> List | None:
+    """Read a sent or proposed spreadsheet from the store. day: of its upload."""
+    if not _DIGEST.fullmatch(mark):
+        return None
+    with closing(read_store(data_folder / STORE_FILE)) as connection:
+        candidates = _stored_candidates(connection, institution, mark, day)
+        head, file = opened(next((raw for raw in candidates if _digest(raw) == mark), b""))
+    return List(head.name, file, day) if head is not None else None
+
+
+def _stored_candidates(
+    connection: sqlite3.Connection, institution: str, mark: str, day: date
+) -> Iterator[bytes]:
+    for (raw,) in each(connection, _SENT, staff_name(institution), f"list:%:{mark}:%"):
+        yield bytes(raw)
+    first = day - timedelta(days=1)  # the network's day may be behind UTC
+    for one in deeds(connection, institution, trade=OF_MANY, first=first):
+        if one.deed.did is Did.PROPOSED:
+            yield proposal_bytes(one.deed.messages)
+
+
+def _delete(path: Path, older_than: float | None = None) -> None:
+    try:
+        if older_than is None or _age(path) > older_than:
+            path.unlink(missing_ok=True)
+    except OSError as error:  # trades go on, and the next sweep tries again
+        log.error("an uploaded spreadsheet cannot be deleted", file=str(path), reason=error.strerror)  # noqa: TRY400 - the cause is known
+
+
+def _pack(given: List) -> bytes:
+    return packed(SheetHead(name=given.name, mapping={}), given.file)
+
+
+def _digest(content: bytes) -> str:
+    return hashlib.sha256(content).hexdigest()
 
 
 def _age(path: Path) -> float:

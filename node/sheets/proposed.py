@@ -61,14 +61,14 @@ def proposed_list(view: View, institution: str, proposal: str) -> ProposedList |
     """One of them, answered or not."""
     known = (one.deed for one in deeds(view.connection, institution, trade=OF_MANY))
     deed = next((one for one in known if one.id == proposal and one.did is Did.PROPOSED), None)
-    head, file = opened(_raw(deed.messages)) if deed is not None else (None, b"")
+    head, file = opened(proposal_bytes(deed.messages)) if deed is not None else (None, b"")
     if deed is None or head is None:
         return None
     given = List(head.name, file, moment(deed.at).date())
     return ProposedList(deed, given, head.told, looked_at(view, institution, given, head.told))
 
 
-def _raw(text: str) -> bytes:
+def proposal_bytes(text: str) -> bytes:
     """A list from its text; nothing where another SP has written something else."""
     try:
         return zlib.decompressobj().decompress(base64.b64decode(text), 2 * BYTES_MAX)

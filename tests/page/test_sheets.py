@@ -254,6 +254,24 @@ async def test_a_list_with_a_correction_is_approved_as_a_whole(scene: Scene, pag
     assert scene.sp2.rows(query) == [(2,)]
 
 
+async def test_a_sent_or_proposed_list_is_shown_but_not_left_on_disk(scene: Scene, pages: dict[str, Page]):
+    browser = await signed_in(pages["sp2"], "tanaka")
+    with corrections_need_approval(scene):
+        for commission, shown, status in (("50000", "50,000", "done"), ("56910", "56,910", "proposed")):
+            rows = HEADER + block("PRIVATE", order="T44", commission=commission)
+            dropped = await browser.drop("/send", "private.csv", rows.encode())
+            file = scene.sp2.folder / "lists" / INVESTOR / dropped.to.rpartition("/")[2]
+            text = (await browser.get(dropped.to)).text
+            await browser.post(f"{dropped.to}/now", seen="0" * 64)
+            assert b"PRIVATE" in file.read_bytes()
+            for _ in range(2):
+                told = await pressed(browser, text)
+                assert told.endswith(status)
+                assert b"private" not in file.read_bytes().lower()
+                assert shown in (await browser.get(told)).text
+                await scene.settled()
+
+
 async def test_a_list_that_was_turned_down_or_overtaken_is_not_sent(scene: Scene, pages: dict[str, Page]):
     author, colleague = await signed_in(pages["sp2"], "tanaka"), pages["sp2"].browser()
     await colleague.sign_in(pages["sp2"].sign_ins, "suzuki")

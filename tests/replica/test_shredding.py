@@ -1,6 +1,8 @@
 """A day that an institution has destroyed: its nodes cannot read it any more, and everything else goes on."""
 
+import os
 import shutil
+import time
 from datetime import date, timedelta
 from pathlib import Path
 
@@ -24,6 +26,8 @@ from node.recovery.restore import restore_store
 from node.register.register import Register
 from node.replica.shredding import Shredding
 from node.sealing.sealing import new_secret, seal_secret
+from node.sheets.kept import keep, kept
+from node.sheets.look import List
 
 OLD = date(2020, 1, 6)  # before any day on which these tests may run
 CLEAR = ("said", "outcome", "reference")
@@ -97,6 +101,25 @@ async def test_a_trade_that_came_as_several_messages_is_gone(scene: Scene):
         await say(scene, scene.sp2, shred(INVESTOR))
         await restarted(scene.sp2)
         assert b"PARTED" not in scene.sp2.bytes_on_disk()
+
+
+async def test_uploads_are_deleted_by_the_clock_and_with_a_destroyed_day(scene: Scene):
+    folder = scene.sp2.folder
+    uploads = ((INVESTOR, "new.csv"), (RIVAL, "new.csv"), (RIVAL, "old.csv"))
+    own, other, old = (
+        folder / "lists" / lei / keep(folder, lei, List(name, b"a,b")) for lei, name in uploads
+    )
+    os.utime(old, (0, time.time() - 86_401))
+    assert kept(folder, RIVAL, old.name) is None
+    async with running(scene):
+        await until(lambda: not old.exists())
+        await traded(scene, 0)
+        assert own.exists()
+        for node in scene.nodes.values():
+            node.today = OLD + timedelta(days=1)
+        await say(scene, scene.sp2, shred(INVESTOR))
+        await until(lambda: not own.exists())
+        assert other.exists()
 
 
 async def test_trades_go_on_after_a_day_was_destroyed(scene: Scene):
