@@ -52,8 +52,9 @@ def _on_reload(folder: Path) -> Iterator[Check]:
     except NoAnswerError as error:
         yield Check(subject=ON_RELOAD, verdict=Verdict.WARNING, text=str(error))
         return
+    nothing = "nothing else" if outcome.changes else "nothing"
     for text in outcome.refused:
-        yield Check(subject=ON_RELOAD, verdict=Verdict.ERROR, text=f"nothing would change: {text}")
+        yield Check(subject=ON_RELOAD, verdict=Verdict.ERROR, text=f"{nothing} would change: {text}")
     for text in outcome.done or (() if outcome.refused else (NOTHING_NEW,)):
         yield Check(subject=ON_RELOAD, verdict=Verdict.OK, text=text)
 

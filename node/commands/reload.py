@@ -12,6 +12,7 @@ from node.setup.node_folder import NODE_FILE
 from node.setup.settings import load_without_clients
 
 FAILED = "nothing has changed: correct this, and run `yakujo reload` again"
+PARTLY_FAILED = "nothing else has changed: correct this, and run `yakujo reload` again"
 NOTHING_NEW = "nothing has changed: the node knows its settings as they are"
 
 
@@ -25,7 +26,8 @@ def reload(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
 
     The node checks all files first, as `yakujo check` does. If one is wrong, nothing changes, and the command
     names all mistakes. Clients that stay as they are notice nothing. The node does the same at SIGHUP. Exit
-    code 1: something is wrong, and nothing has changed.
+    code 1: something is wrong, and nothing has changed, except that people whose files are gone are signed
+    out.
     """
     operated(folder, Order(word=READ_AGAIN), as_json=as_json, nothing=NOTHING_NEW, failed=FAILED)
 
@@ -44,5 +46,5 @@ def operated(folder: Path, order: Order, *, as_json: bool, nothing: str = "", fa
         for text in outcome.refused:
             print(f"refused: {text}", file=sys.stderr)
         if outcome.refused and failed:
-            print(failed, file=sys.stderr)
+            print(PARTLY_FAILED if outcome.changes else failed, file=sys.stderr)
     raise typer.Exit(FOUND if outcome.refused else 0)

@@ -3,6 +3,7 @@
     await reloading.look()      what a reload would do
     await reloading.reload()    the same, done
 
+The exception is a person whose file is gone: no mistake elsewhere keeps that person signed in.
 Nothing of it is kept but the files themselves: a node that ends in the middle reads them when it starts.
 """
 
@@ -36,12 +37,13 @@ from node.daemon.preflight import folder_faults
 from node.inbound.client_changes import Clients, Serving
 from node.keys.keyring import KeyRing
 from node.people.checks import page_faults
-from node.people.files import people_of
+from node.people.files import FOLDER, people_of
 from node.people.roster import Entries, roster_of
 from node.people.sign_ins import SignIns
 from node.register.register import Register
 from node.setup.people_files import people_beside
 from node.setup.settings import ClientSettings, NodeSettings, SettingsError, client_in, load_settings
+from node.setup.toml_folder import hidden
 from node.store.store import each
 
 log = structlog.get_logger(__name__)
@@ -105,6 +107,8 @@ class Reloading:
             files = {file: digest for file, digest in files.items() if file not in own}
         if settings.page is not None:
             self._sign_ins.take_over(roster_of(settings, self._register.now)[0])
+            if not hidden(settings.file.parent / FOLDER):
+                self._sign_ins.remove_except({file.stem for file in settings.people_files})
         self._files = files
         KnownSettings(files=files).write(settings.data_folder)
 
@@ -121,10 +125,12 @@ class Reloading:
             read, changes = await self._compared()
             if read.settings is None or read.mistakes:
                 await self._serving.stay()
+                await self._remove_people({one.name for one in changes})
             else:
                 await self._serving.take_over(read.clients, self._leaving(read))
                 if read.settings.page is not None:
                     await asyncio.to_thread(self._sign_ins.take_over, read.people)
+                    await asyncio.to_thread(self._sign_ins.remove_except, read.people)
                 self._settings = with_taken_over(self._settings, read.settings)
                 self._taken_over(self._serving.within(self._settings))
                 self._files = read.files
@@ -134,6 +140,27 @@ class Reloading:
             outcome = _outcome(read, changes)
             log.info("settings read again", done=outcome.done, refused=outcome.refused)
             return outcome
+
+    async def _remove_people(self, removed: set[str]) -> None:
+        """Remove people, also from the settings with which the page's process would be restarted."""
+        if removed:
+            files = {
+                file: text for file, text in self._settings.people_files.items() if file.stem not in removed
+            }
+            self._settings = self._settings.with_people(files)
+            self._taken_over(self._serving.within(self._settings))
+            await asyncio.to_thread(self._sign_ins.remove_except, {file.stem for file in files})
+
+    def _removed_people(self) -> list[Difference]:
+        """List the people whose files are gone; nobody where the folder cannot be read."""
+        assert self._settings.file is not None
+        if self._settings.page is None or hidden(self._settings.file.parent / FOLDER):
+            return []
+        names, before = (
+            {file.stem for file in people_beside(self._settings.file)},
+            self._sign_ins.roster.entries,
+        )
+        return list(people_differences(before, {name: before[name] for name in before.keys() & names}))
 
     async def _compared(self) -> tuple[_Read, list[Difference]]:
         """What the files say, checked, and what differs from what is in effect."""
@@ -146,7 +173,7 @@ class Reloading:
         read.mistakes.extend(f"client {name}: {fault}" for name, fault in faults.items() if fault)
         read.mistakes.extend(await self._serving.prepare(read.clients))
         if read.settings is None or read.mistakes:
-            return read, []
+            return read, await asyncio.to_thread(self._removed_people)
         waiting = self._serving.store.read(_waiting)
         changed = {file for file, digest in read.files.items() if self._files.get(file, digest) != digest}
         return read, [

@@ -14,7 +14,9 @@ from node.page.showing import page
 from node.page.views import Reader
 from node.people.codes import Codes, address_of, new_secret, picture_of
 from node.people.door import ClosedError, Door, NoAppError
+from node.people.files import fold_name
 from node.people.passwords import USUAL, Cost
+from node.people.proxy import Proxy
 from node.people.sign_ins import BROWSER_SECONDS, SIGN_IN_PATH, SignIns, Way
 from node.setup.page_settings import PageSettings
 
@@ -51,8 +53,14 @@ class SigningIn:
         """The form; who comes through a proxy needs none."""
         to, proxy = own_path(call.asked.get("to", "/")), self._guard.proxy
         name = proxy.named(call.headers, call.peer) if proxy else ""
-        if not name:
+        if proxy is None or not name:
             return self._form(call, to)
+        if (before := self._guard.cookie_in(call.headers)) and name in self._sign_ins.roster.entries:
+            person = self._sign_ins.person_of(before)
+            if person is None and proxy.sign_out_url:  # expired: the proxy's session must not renew it
+                return self._leave_proxy(call, proxy)
+            if person is not None and person.name == name:  # a new sign-in would outlast hours_max
+                return onward(to, self._guard.language_of(call.headers, person))
         cookie = self._sign_ins.begin(name, Way.PROXY)
         if cookie is None:
             self._note_refusal(call, "the proxy has signed somebody in who has no file in people/", None)
@@ -63,7 +71,7 @@ class SigningIn:
         form = self._guard.form_in(call)
         if form is None:
             return self._form(call, "/", said="form_too_old", status=HTTPStatus.FORBIDDEN)
-        name, to = form.get("name", "").strip().lower(), own_path(form.get("to", "/"))
+        name, to = fold_name(form.get("name", "").strip()), own_path(form.get("to", "/"))
         known = (
             name if name in self._sign_ins.roster.entries else None
         )  # others may have typed a password there
@@ -123,7 +131,7 @@ class SigningIn:
         if not self._may_set_up(call, reader):
             return _TO_FIRST
         secret = form.get("secret", "")
-        if not self._codes.keep(reader.person.name, secret, form.get("code", "")):
+        if not self._codes.keep(reader.person, secret, form.get("code", "")):
             return self._app_form(call, reader, new_secret(), said="second_factor_wrong")
         log.info("page_second_factor_set_up", person=reader.person.name)
         return _TO_FIRST
@@ -151,8 +159,19 @@ class SigningIn:
         del form
         self._sign_ins.end(self._guard.cookie_in(call.headers))
         log.info("page_signed_out", person=reader.person.name)
+        if (proxy := self._guard.proxy) is not None and proxy.named(call.headers, call.peer):
+            return self._leave_proxy(call, proxy)
         ended = self._guard.cookie_for(call.headers, "")
         return Reply(HTTPStatus.SEE_OTHER, b"", headers={"Location": SIGN_IN_PATH}, cookies=(ended,))
+
+    def _leave_proxy(self, call: Call, proxy: Proxy) -> Reply:
+        """Delete the cookie, and lead to the proxy's sign-out; without one, say that its session remains.
+
+        A page leads there and no redirect: the content security policy keeps a form's redirects on this site.
+        """
+        template = "onward.html" if proxy.sign_out_url else "signed_out.html"
+        shown = page(template, self._guard.language_of(call.headers, None), to=proxy.sign_out_url)
+        return replace(shown, cookies=(self._guard.cookie_for(call.headers, ""),))
 
     def _welcomed(self, call: Call, name: str, way: Way, cookie: str, to: str) -> Reply:
         """Signed in, with a new cookie whatever the browser had."""

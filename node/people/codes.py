@@ -1,7 +1,7 @@
 """The second factor of who signs in by password: six digits that an app shows for half a minute (RFC 6238).
 
     codes = Codes(data_folder)
-    codes.keep("tanaka", new_secret(), "123456")    the person has set up an app, and shows a code of it
+    codes.keep(tanaka, new_secret(), "123456")      the person has set up an app, and shows a code of it
     codes.is_right("tanaka", "654321")              from then on; each code counts once
 
 Each person's secret is a small file in data/sign-ins/codes. Who deletes it has the person set up an app anew.
@@ -11,7 +11,7 @@ import base64
 import hmac
 import secrets
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from pathlib import Path
 
 from cryptography.hazmat.primitives.hashes import SHA1
@@ -19,19 +19,24 @@ from cryptography.hazmat.primitives.twofactor.totp import TOTP
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from node.base.private_file import write_private
-from node.people.roster import SIGN_INS
+from node.people.person import Person
+from node.people.roster import SIGN_INS, Entries
 
 DIGITS, SECONDS = 6, 30  # as all apps have them, with SHA-1
 _BYTES = 20
 
 
 class _KeptCode(BaseModel):
-    """What is kept of a person's app. used: the half minute of the last code that counted."""
+    """What is kept of a person's app. used: the half minute of the last code that counted.
+
+    employer: for whom the person worked when setting it up; None in files of earlier releases.
+    """
 
     model_config = ConfigDict(frozen=True)
 
     secret: str = Field(repr=False)
     used: int = 0
+    employer: str | None = None
 
 
 def new_secret() -> str:
@@ -62,14 +67,28 @@ class Codes:
         """Whether a person has set up an app."""
         return self._read(name) is not None
 
-    def keep(self, name: str, secret: str, code: str) -> bool:
+    def keep(self, person: Person, secret: str, code: str) -> bool:
         """Set up an app that shows this code; False where it is another one, and nothing has changed."""
-        return self._take(name, _KeptCode(secret=secret), code)
+        return self._take(person.name, _KeptCode(secret=secret, employer=_employer(person)), code)
 
     def is_right(self, name: str, code: str) -> bool:
         """Whether a person's app shows this code now. It counts once."""
         kept = self._read(name)
         return kept is not None and self._take(name, kept, code)
+
+    def delete_except(self, names: Collection[str]) -> None:
+        """Delete the secrets of everybody but these people."""
+        for file in self._folder.glob("*.json"):
+            if file.stem not in names:
+                file.unlink(missing_ok=True)
+
+    def delete_reassigned(self, before: Entries, after: Entries) -> None:
+        """Delete the secret of each name that now belongs to somebody at another firm."""
+        for name, entry in after.items():
+            if (kept := self._read(name)) is not None:
+                employer = kept.employer or _employer(before.get(name, entry).person)
+                if employer != _employer(entry.person):
+                    self._file(name).unlink(missing_ok=True)
 
     def _take(self, name: str, kept: _KeptCode, code: str) -> bool:
         try:
@@ -80,9 +99,8 @@ class Codes:
         for at in (now - 1, now, now + 1):  # clocks differ, and people type slowly
             if at > kept.used and hmac.compare_digest(app.generate(at * SECONDS), typed):
                 self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-                write_private(
-                    self._file(name), _KeptCode(secret=kept.secret, used=at).model_dump_json().encode()
-                )
+                used = kept.model_copy(update={"used": at})
+                write_private(self._file(name), used.model_dump_json().encode())
                 return True
         return False
 
@@ -94,6 +112,12 @@ class Codes:
 
     def _file(self, name: str) -> Path:
         return self._folder / f"{name}.json"
+
+
+def _employer(person: Person) -> str:
+    """Identify a person's firm: the institution and, for a third party's staff, the client."""
+    rights = person.rights
+    return f"{rights.institution}/{rights.client if rights.hears is not None else ''}"
 
 
 def _app(secret: str) -> TOTP:

@@ -67,6 +67,11 @@ def people_of(settings: NodeSettings) -> tuple[dict[str, PersonSettings], list[s
     return people, faults
 
 
+def fold_name(name: str) -> str:
+    """Lower a sign-in name, in ASCII only: Unicode would turn the Kelvin sign into another person's k."""
+    return name.lower() if name.isascii() else name
+
+
 def person_file(folder: Path, name: str) -> Path:
     """Where a person's file is, or would be, in a node's folder. Raises SettingsError for what is no name."""
     _check_name(name)

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from ipaddress import ip_address
 
 from adapters.secret_files import secret_text_in
+from node.people.files import fold_name
 from node.setup.page_settings import ProxySettings
 
 
@@ -12,6 +13,7 @@ class Proxy:
     """Believes a proxy that comes from a known address and knows the secret. Raises SecretFileError."""
 
     def __init__(self, settings: ProxySettings) -> None:
+        self.sign_out_url = settings.sign_out_url
         self._settings = settings
         self._secret = secret_text_in(settings.secret_file).encode()
 
@@ -19,7 +21,7 @@ class Proxy:
         """The name of whom the proxy has signed in; empty for nobody, and where another one asks."""
         if not self._is_from(headers, peer):
             return ""
-        return headers.get(self._settings.name_header, "").strip().lower()
+        return fold_name(headers.get(self._settings.name_header, "").strip(" \t"))
 
     def address_behind(self, headers: Mapping[str, str], peer: str) -> str:
         """The browser's address, where the proxy tells it; else the one that the request comes from."""

@@ -13,7 +13,7 @@ import hashlib
 import os
 import secrets
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from enum import StrEnum
@@ -23,6 +23,7 @@ from pydantic import ValidationError
 
 from node.base.printed import PrintedModel
 from node.base.private_file import write_private
+from node.people.codes import Codes
 from node.people.person import Person
 from node.people.roster import SIGN_INS, Entries, Entry, Roster
 from node.setup.page_settings import PageSettings
@@ -82,11 +83,22 @@ class SignIns:
 
     def take_over(self, entries: Entries) -> None:
         """Let these people sign in from now on, and no others. Who has other rights now is signed out."""
+        Codes(self.data_folder).delete_reassigned(self.roster.entries, entries)
         self.roster.take_over(entries)
         for folder in (self._begun, self._addresses, self._browsers):
             for file in _files(folder):
                 if self._entry(_read(file)) is None:
                     file.unlink(missing_ok=True)
+
+    def remove_except(self, names: Collection[str]) -> None:
+        """Sign out everybody but these people for good, and delete their second factor.
+
+        names: all who have a file. A file with a mistake costs nobody the second factor.
+        """
+        entries = self.roster.entries
+        if any(name not in names for name in entries):
+            self.take_over({name: entry for name, entry in entries.items() if name in names})
+        Codes(self.data_folder).delete_except(names)
 
     def person_of(self, cookie: str, *, is_there: bool = True) -> Person | None:
         """Who is signed in by a cookie; None for nobody, or where the sign-in has ended.

@@ -20,6 +20,13 @@ PageAddress = Annotated[
 HeaderName = Annotated[
     str, like(r"[A-Za-z0-9-]{1,64}", "write the name of a header, such as X-Forwarded-Email")
 ]
+SignOutUrl = Annotated[
+    str,
+    like(
+        r"(https?://[A-Za-z0-9.:\[\]-]+)?/[A-Za-z0-9._~%?][A-Za-z0-9._~%/?&=:+@-]*",
+        "write a path or an address with a path, percent-encoded, such as /oauth2/sign_out",
+    ),
+]
 EVERYWHERE = frozenset({"", "0.0.0.0", "::", "[::]"})  # noqa: S104 - as hosts: all addresses of this machine
 
 
@@ -53,7 +60,8 @@ class ProxySettings(BaseModel):
     """An OpenID Connect proxy in front of the page: whoever it names is signed in.
 
     addresses: from which it connects. name_header: where it writes the person's name. secret_header: where it
-    proves itself, with what stands in secret_file.
+    proves itself, with what stands in secret_file. sign_out_url: where a browser ends its session at the
+    proxy.
     """
 
     model_config = CLOSED
@@ -65,6 +73,7 @@ class ProxySettings(BaseModel):
     name_header: HeaderName
     secret_header: HeaderName = "X-Yakujo-Proxy"  # noqa: S105 - its name alone
     secret_file: Path
+    sign_out_url: SignOutUrl | None = None
 
 
 class PageSettings(BaseModel):

@@ -21,6 +21,7 @@ from node.daemon import compose
 from node.daemon.operating import READ_AGAIN, Order, Outcome, operate
 from node.keys.keyring import KeyRing
 from node.network.loading import load_network
+from node.people.codes import Codes
 from node.people.sign_ins import SignIns
 from node.setup.data_folder import alone
 from node.setup.settings import load_settings
@@ -28,6 +29,7 @@ from node.store.store import STORE_FILE, Store
 
 MAPPINGS = Path(__file__).parents[2] / "mappings" / "delimited"
 MANAGER = "manager-cp932"
+SECRET, CODE = "GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ", "287082"  # RFC 6238, appendix B, at 59 seconds
 BY_API = """
 name = "manager-api"
 institution = "YAKUJOTRIALFUNDS0017"
@@ -166,6 +168,32 @@ async def test_an_approval_rule_for_an_unknown_institution_is_an_error(tmp_path:
             ended = await operator.types(command)
             assert ended.returncode != 0
             assert "protects nobody" in " ".join((ended.stdout + ended.stderr).split())
+
+
+async def test_a_mistake_elsewhere_keeps_no_removed_person_signed_in(tmp_path: Path) -> None:
+    folder = tmp_path / "node"
+    assert yakujo("init", folder).returncode == 0
+    people, operator = folder / "people", Operator(folder, 0)
+    for name in ("sato", "mori"):
+        shutil.copy(people / "trial.toml", people / f"{name}.toml")
+    async with served(folder):
+        sign_ins, codes = SignIns(operator.data), Codes(operator.data, lambda: 59)
+        cookies = {name: cookie_of(sign_ins, name) for name in ("trial", "sato", "mori")}
+        for entry in sign_ins.roster.entries.values():
+            assert codes.keep(entry.person, SECRET, CODE)
+        (people / "trial.toml").unlink()
+        (people / "sato.toml").write_text("full_name = ")
+        assert "person trial is removed" in (await operator.types("check")).stdout
+        assert sign_ins.person_of(cookies["trial"]) is not None
+        ended = await operator.types("reload")
+        assert ended.returncode == 1
+        assert "person trial is removed, and signed out" in ended.stdout.splitlines()
+        assert "nothing else has changed" in ended.stderr
+        assert [name for name in cookies if sign_ins.person_of(cookies[name])] == ["sato", "mori"]
+        assert [name for name in cookies if codes.has(name)] == ["sato", "mori"]
+        (people / "sato.toml").unlink()
+        await operator.reloads()
+        assert [name for name in cookies if codes.has(name)] == ["mori"]
 
 
 async def is_signed_out_when_removed(operator: Operator, cookie: str) -> None:

@@ -1,5 +1,6 @@
 """Who may open the page, from where, and how: as docs/operators/page.md promises it."""
 
+import os
 import re
 import time
 from base64 import b32decode
@@ -241,6 +242,52 @@ async def test_nobody_else_speaks_for_the_proxy(tmp_path: Path, secret: str, add
         browser = page.browser(**proxy.of("tanaka", secret))
         assert "autocomplete" in (await browser.get("/sign-in")).text
         assert (await browser.get("/")).status == 303
+
+
+@pytest.mark.parametrize("name", ["tana\u212aa", "tanaka\u00a0", "\u3000tanaka"])
+async def test_a_proxys_name_outside_ascii_is_nobodys(tmp_path: Path, name: str):
+    let_in(tmp_path)
+    proxy = Proxied(tmp_path)
+    async with served_page(tmp_path, proxy=proxy.settings) as page:
+        assert (await page.browser(**proxy.of(name)).get("/sign-in")).status == 403
+
+
+@pytest.mark.parametrize(
+    ("url", "expected"),
+    [
+        ("/oauth2/sign_out", 'content="0; url=/oauth2/sign_out"'),
+        ("https://sso.example/out?rd=%2F", 'content="0; url=https://sso.example/out?rd=%2F"'),
+        (None, "single sign-on is still active"),
+    ],
+)
+async def test_signing_out_behind_a_proxy_does_not_sign_in_again(
+    tmp_path: Path, url: str | None, expected: str
+):
+    let_in(tmp_path)
+    proxy = Proxied(tmp_path)
+    async with served_page(tmp_path, proxy={**proxy.settings, "sign_out_url": url}) as page:
+        browser = page.browser(**proxy.of("tanaka"))
+        await browser.get("/sign-in")
+        await browser.get("/")
+        left = await browser.post("/sign-out")
+        assert (left.status, expected in left.text) == (200, True)
+        assert (await browser.get("/")).status == 303
+
+
+async def test_the_proxys_session_does_not_renew_a_sign_in(tmp_path: Path):
+    let_in(tmp_path)
+    proxy = Proxied(tmp_path)
+    async with served_page(tmp_path, proxy={**proxy.settings, "sign_out_url": "/oauth2/sign_out"}) as page:
+        browser = page.browser(**proxy.of("tanaka"))
+        await browser.get("/sign-in")
+        [begun] = (tmp_path / "sign-ins" / "begun").iterdir()
+        await browser.get("/sign-in")
+        assert list(begun.parent.iterdir()) == [begun]
+        os.utime(begun, (0, time.time() - 5 * 3_600))
+        assert "url=/oauth2/sign_out" in (await browser.get((await browser.get("/")).to)).text
+        assert list(begun.parent.iterdir()) == []
+        await browser.get("/sign-in")  # back from the identity provider
+        assert (await browser.get("/")).status == 200
 
 
 async def test_the_log_says_who_has_done_what(tmp_path: Path):
