@@ -178,6 +178,7 @@ async def test_a_mistake_elsewhere_keeps_no_removed_person_signed_in(tmp_path: P
         shutil.copy(people / "trial.toml", people / f"{name}.toml")
     async with served(folder):
         sign_ins, codes = SignIns(operator.data), Codes(operator.data, lambda: 59)
+        await until(lambda: bool(sign_ins.roster.entries))
         cookies = {name: cookie_of(sign_ins, name) for name in ("trial", "sato", "mori")}
         for entry in sign_ins.roster.entries.values():
             assert codes.keep(entry.person, SECRET, CODE)
