@@ -140,6 +140,10 @@ class FormatSettings(BaseModel):
         """
         raise NotImplementedError
 
+    def codec_for_own_messages(self, message: str, layout: Mapping[str, Any]) -> Format:
+        """Return a codec that reads what the node has written, without the checks of a client's identity."""
+        return self.codec(message, layout)
+
     def read_as(self, message: str, agreed: Collection[str]) -> str:
         """The native message, of those agreed on, as which `message` is read: another version, if need be."""
         name = message[: self.name_length]

@@ -6,16 +6,17 @@ The broker's figures count, or where it has stated none the shared calculation's
 the sides match within tolerance, the result says which figure holds.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
 from decimal import Decimal
-from typing import Any, TypeVar
+from typing import Any, TypedDict, TypeVar
 
 from canonical.amounts import Charge, Fee, FeeKind, Fees, Money, Price, plain, total
 from canonical.contracts.matching.v1.lines import account_key
 from canonical.identifiers import FundAccount, LinkKind
 from canonical.message import AllocationInstruction, Confirmation, InvestorCalculation, Message, Role
 from canonical.result import Difference, FundState, Result, Source
+from canonical.settlement.instruction import CounterpartyClaim
 from canonical.submission import Submission
 from canonical.trade import FundFigures, Settlement, SettlementSide
 
@@ -24,9 +25,10 @@ _WITH_FUNDS = (Confirmation, InvestorCalculation, AllocationInstruction)
 
 @dataclass(frozen=True, slots=True)
 class AgreedFund:
-    """One fund's part. price: None where it has several. sides: where each side's securities lie.
+    """One fund's part. price: None where it has several. common: a reference that both sides know.
 
-    common: a reference that both sides know the trade by.
+    sides: where each side's securities lie, by that side's own messages. place: the broker's, else the
+    investor's. statements: what each side states, also about the other.
     """
 
     account: FundAccount
@@ -41,6 +43,27 @@ class AgreedFund:
     place: str | None
     sides: dict[Role, SettlementSide]
     common: str | None
+    statements: dict[Role, Settlement] = field(default_factory=dict)
+
+    def details_for(self, role: Role) -> "InstructedDetails":
+        """Return the settlement details for one side's instruction, before its book completes them."""
+        other = next(one for one in Role if one is not role)
+        ours, theirs = (self.statements.get(one, Settlement()) for one in (role, other))
+        return InstructedDetails(
+            place=ours.place,
+            own=self.sides.get(role),
+            other=self.sides.get(other) or getattr(ours, other.value),
+            claim=CounterpartyClaim(place=theirs.place, side=getattr(theirs, role.value)),
+        )
+
+
+class InstructedDetails(TypedDict):
+    """The fields of a SettlementInstruction that say where it settles."""
+
+    place: str | None
+    own: SettlementSide | None
+    other: SettlementSide | None
+    claim: CounterpartyClaim
 
 
 def agreed_funds(
@@ -70,11 +93,12 @@ def _agreed(
     resting = [message for raw, message in said if _is_meant(raw, message, sources)]
     parts = _figures(result, account, resting)
     figures = _held(_summed(parts), [one for state in states for one in state.differences])
-    details = {role: tuple(_details([*before, *resting], role, account)) for role in Role}
+    statements = {role: _statement(before, resting, role, account) for role in Role}
     return AgreedFund(
         account=account,
-        place=_first(one.place for role in Role for one in details[role]),
-        sides={role: found for role in Role if (found := _side(role, details)) is not None},
+        place=_first(one.place for one in statements.values()),
+        sides={role: own for role in Role if (own := getattr(statements[role], role.value)) is not None},
+        statements=statements,
         common=_first(
             link.value
             for message in (*resting, *reversed(before))
@@ -162,21 +186,38 @@ def _amount(text: str) -> Decimal:
     return Decimal(plain(Decimal(text.partition(" ")[0])))
 
 
-def _details(resting: Sequence[Message], role: Role, account: FundAccount) -> Iterator[Settlement]:
-    """How a fund settles by the word of one side, the latest first."""
+def _details(messages: Sequence[Message], role: Role, account: FundAccount) -> Iterator[Settlement]:
+    """Yield what one side states about how a fund settles, the latest first."""
     key = account_key(account)
-    for message in reversed(resting):
+    for message in reversed(messages):
         if not isinstance(message, _WITH_FUNDS) or message.author is not role:
             continue
         parts = message.allocations if isinstance(message, AllocationInstruction) else message.funds
         yield from (p.settlement for p in parts if p.settlement is not None and account_key(p.account) == key)
 
 
-def _side(role: Role, details: Mapping[Role, Sequence[Settlement]]) -> SettlementSide | None:
-    """Where one side's securities lie: by its own word, else by the other's."""
-    other = next(one for one in Role if one is not role)
-    told = (getattr(one, role.value) for said in (role, other) for one in details[said])
-    return _first(told)
+def _statement(
+    before: Sequence[Message], resting: Sequence[Message], role: Role, account: FundAccount
+) -> Settlement:
+    """Merge what one side states about how a fund settles.
+
+    A correction that leaves out the firm's own details keeps them. One that leaves out the counterparty's
+    withdraws them.
+    """
+    messages = [*before, *resting]
+    replaced = {(one.kind, one.replaces) for one in messages if one.replaces not in (None, one.reference)}
+    current = [*(one for one in before if (one.kind, one.reference) not in replaced), *resting]
+    every = tuple(_details(messages, role, account))
+    return Settlement(
+        place=_first(one.place for one in every),
+        **{
+            side.value: _first(
+                getattr(one, side.value)
+                for one in (every if side is role else _details(current, role, account))
+            )
+            for side in Role
+        },
+    )
 
 
 _Found = TypeVar("_Found")

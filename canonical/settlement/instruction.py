@@ -29,6 +29,13 @@ class QuantityType(Term):
     FACE_AMOUNT = "face_amount"  # FAMT, with a price in percent
 
 
+class CounterpartyClaim(Canonical):
+    """What the counterparty states about how a firm settles. It is compared with the firm's own details."""
+
+    place: Reference | None = None
+    side: SettlementSide | None = None
+
+
 class SettlementInstruction(Canonical):
     """One message to a custodian.
 
@@ -37,6 +44,7 @@ class SettlementInstruction(Canonical):
     price: None where parts of the fund have several. own, other: where the securities of the two sides come
     from or go to; `own.agent` is the custodian itself. place: the depository.
     quantity_type: set by the node that sends the instruction, and never on the ledger.
+    claim: kept only if it differs from the owner's details, which holds the instruction; never on the ledger.
     """
 
     function: Function
@@ -62,6 +70,12 @@ class SettlementInstruction(Canonical):
     place: Reference | None = None
     own: SettlementSide | None = None
     other: SettlementSide | None = None
+    claim: CounterpartyClaim | None = None
+
+    @property
+    def own_account(self) -> str:
+        """The safekeeping account that is instructed: the owner's stated one, or else the fund's code."""
+        return (self.own.account if self.own else None) or self.account.code
 
     @property
     def has_interest(self) -> bool:

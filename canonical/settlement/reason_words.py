@@ -64,6 +64,10 @@ LACKING: Mapping[str, tuple[str, str]] = MappingProxyType(
             "the asset manager's agent is missing: the asset manager has to state it",
             "運用会社の決済代理人が未指定です。運用会社が指定してください",
         ),
+        "undisputed_details": (
+            "the counterparty states your settlement details differently: it corrects them, or you do yours",
+            "貴社の決済先について相手方の通知が異なります。相手方が訂正するか、貴社の登録を訂正してください",
+        ),
         "broker_account": (
             "the broker's own account is missing: the broker has to state it",
             "ブローカーの保管口座が未指定です。ブローカーが指定してください",

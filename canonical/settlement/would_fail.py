@@ -10,7 +10,12 @@ Details are called as in canonical.market.DETAILS.
 from canonical.base import Term
 from canonical.message import Role
 from canonical.settlement.answer import CustodianStatus, Stage
+from canonical.settlement.disputes import find_disputes
 from canonical.settlement.instruction import SettlementInstruction
+from canonical.settlement.participants import identify_agent
+
+DISPUTED = "undisputed_details"
+"""What an instruction lacks while the counterparty states its owner's details differently."""
 
 
 class Turn(Term):
@@ -40,15 +45,17 @@ def lacking(instruction: SettlementInstruction) -> tuple[str, ...]:
     """What a custodian must know and is not told: the depository, and the other side's agent there.
 
     And which account of a broker's it is: an asset manager's own is that of the fund.
+    DISPUTED stands for all that `find_disputes` lists.
     """
     other = Role.INVESTOR if instruction.role is Role.BROKER else Role.BROKER
     told = {
         "settlement_place": instruction.place,
-        f"{other.value}_agent": instruction.other.agent if instruction.other is not None else None,
+        f"{other.value}_agent": identify_agent(instruction.other, instruction.place),
     }
     if instruction.role is Role.BROKER:
         told["broker_account"] = instruction.own.account if instruction.own is not None else None
-    return tuple(field for field, value in told.items() if value is None)
+    missing = tuple(field for field, value in told.items() if value is None)
+    return (*missing, DISPUTED) if find_disputes(instruction) else missing
 
 
 def who_acts(status: CustodianStatus) -> Turn:

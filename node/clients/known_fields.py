@@ -3,8 +3,10 @@
 It is left out until the network has chosen a matching version that those releases lack.
 """
 
+from collections.abc import Iterable
+
 from canonical.contracts import WITH_MARKETS
-from canonical.contracts.matching.v4.details import says_more
+from canonical.contracts.matching.v4.details import no_trade, says_more
 from canonical.message import (
     AllocationInstruction,
     Cancellation,
@@ -13,6 +15,7 @@ from canonical.message import (
     Message,
     TrustBankAffirmation,
 )
+from canonical.problems import Problem
 from canonical.trade import Settlement
 
 WITH_EARLIER_RELEASES = ("matching/1", "matching/2")
@@ -36,6 +39,11 @@ def takes_out_a_fund(message: Message) -> bool:
 def says_too_much(message: Message, contract: str | None) -> bool:
     """Whether a message has fields that not all nodes know that judge by this matching version."""
     return (contract or "").partition(":")[0] not in WITH_MARKETS and says_more(message)
+
+
+def unmarked_transactions(messages: Iterable[Message], contract: str | None) -> tuple[Problem, ...]:
+    """Reject a repo, a loan or collateral that would lose its type, and be instructed as a trade."""
+    return tuple(dict.fromkeys(no_trade(one for one in messages if says_too_much(one, contract))))
 
 
 def with_known_fields(message: Message, contract: str | None) -> Message:

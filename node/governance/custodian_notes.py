@@ -100,7 +100,7 @@ def _told(view: View, lei: str) -> Iterator[tuple[datetime.date, Told]]:
         entry = decode_entry(raw)
         assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
         # Nodes of earlier releases would pass over a note with the quantity's type.
-        instruction = replace(SettlementInstruction.model_validate_json(text), quantity_type=None)
+        instruction = replace(SettlementInstruction.model_validate_json(text), quantity_type=None, claim=None)
         yield (
             entry.day,
             Told(

@@ -11,12 +11,13 @@ from typing import NamedTuple
 from canonical.message import Role
 from canonical.result import OUTCOME, Difference, Result, TradeStatus, is_told_alone
 from canonical.settlement.next_step import Standing
-from canonical.settlement.would_fail import Turn, knows_best
+from canonical.settlement.would_fail import DISPUTED, Turn, knows_best
 from node.inspection.view import View
 from node.overview import failing_words as words
 from node.overview.facts import Reader
 from node.overview.failing_words import Said
 from node.overview.today import Acts, OpenCause, OpenRow, Words
+from node.settlement.completing import disputes_about
 from node.settlement.shown import Settling, settling
 from node.store.store import each
 from node.trade_index.trades import IndexedTrade
@@ -82,6 +83,12 @@ def troubles(
         instructed = tuple(one for one in instructed if one.standing is Standing.INSTRUCTED)
     lacks = {(one.account, field) for one in instructed for field in one.lacks}
     is_agreed = trade.status is TradeStatus.MATCH_AGREED  # else it is cancelled
+    for held in (one for one in instructed if is_agreed and DISPUTED in one.lacks):
+        for field, yours, theirs in disputes_about(view.connection, held.reference):
+            lacks.add((held.account, field))
+            said = words.disputed(field, other, yours, theirs)
+            acts = Acts.BOTH if knows_best(field) is None else Acts.THEY
+            yield Trouble(trade, held.account, field, acts, said, yours, theirs)
     for account, one in _told_alone(view, trade) if is_agreed and not is_late else ():
         if (account, one.field) not in lacks:
             yield _of_detail(trade, account, one, reader.role, other)
@@ -125,7 +132,7 @@ def _instructed(trade: IndexedTrade, one: Settling, reader: Role, name: str) -> 
         case Standing.INCOMPLETE if one.doubt is not None:
             yield Trouble(trade, one.account, None, Acts.YOU, words.kind_in_doubt(one.doubt))
         case Standing.INCOMPLETE:
-            for field in one.lacks:
+            for field in (field for field in one.lacks if field != DISPUTED):
                 acts = _of_owner(knows_best(field), reader)
                 yield Trouble(trade, one.account, field, acts, words.missing(field, acts, name))
         case Standing.REFUSED:

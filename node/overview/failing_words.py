@@ -77,6 +77,21 @@ def unlike(field: str, acts: Acts, name: str, yours: str, theirs: str) -> Said:
     )
 
 
+def disputed(field: str, name: str, yours: str, theirs: str) -> Said:
+    """Describe an instruction that is held because the counterparty states an own detail differently."""
+    en, ja = _called(field)
+    return Said(
+        Words(
+            en=f"Your {en}: {name} has {theirs}, you say {yours}. Your custodian was not instructed.",
+            ja=f"貴社の{ja}: {name}の登録は{theirs}、貴社は{yours}です。指図を保留しています。",
+        ),
+        Words(
+            en=f"Have {name} correct it. If yours is wrong, correct your message or standing details.",
+            ja=f"{name}に電文の訂正を依頼してください。貴社の誤りなら電文か決済先の登録を訂正してください。",
+        ),
+    )
+
+
 def unstated(field: str, acts: Acts, name: str) -> Said:
     """Of a detail that the trade's market asks for, and neither side has stated."""
     en, ja = _called(field)

@@ -9,9 +9,11 @@ import sqlite3
 from collections.abc import Sequence
 from dataclasses import replace
 
-from canonical.settlement.instruction import SettlementInstruction
+from canonical.settlement.disputes import Dispute, find_disputes
+from canonical.settlement.instruction import CounterpartyClaim, SettlementInstruction
 from canonical.settlement.next_step import Instructed, Standing, next_instruction
-from canonical.settlement.standing_details import Traded, TwoFitError, chosen
+from canonical.settlement.standing_details import Traded, TwoFitError, chosen, is_same_place
+from canonical.trade import SettlementSide
 from node.register.ledger_time import on_the_clock
 from node.settlement.standing_details import details_for
 from node.store.store import each
@@ -30,28 +32,68 @@ that is rebuilt comes to the same."""
 def completed(
     connection: sqlite3.Connection, due: SettlementInstruction, before: Sequence[Instructed], time_zone: str
 ) -> SettlementInstruction:
-    """An instruction with its owner's own details. before: all instructions of the fund, the latest last."""
-    if due.place is not None and due.own is not None:
-        return due
+    """Complete an instruction from its owner's book, and compare it with the counterparty's claim.
+
+    before: all instructions of the fund, the latest last.
+    """
     if before and before[-1].standing is not Standing.CANCELLED:
-        told = before[-1].instruction
-        as_told = replace(due, place=due.place or told.place, own=due.own or told.own)
+        as_told = _as_told(due, before[-1].instruction)
         if before[-1].standing not in _UNTOLD or (
             _is_unchanged(as_told, before[-1]) and is_left_to_people(connection, before[-1], time_zone)
         ):
             return as_told
-    traded = Traded(
-        due.account.code,
-        due.net.currency,
-        due.terms.instrument.isin,
-        due.place,
-        settles=due.terms.settlement_date,
-    )
+    claim = due.claim or CounterpartyClaim()
+    found = _with_book(connection, due, claim.place)
+    # The place belongs to neither side. If their messages differ in it, the trade's result tells both.
+    compared = replace(claim, place=None) if due.place else claim
+    found = replace(found, place=found.place or claim.place, claim=compared)
+    return found if find_disputes(found) else replace(found, claim=None)
+
+
+def _as_told(due: SettlementInstruction, told: SettlementInstruction) -> SettlementInstruction:
+    """Keep the recorded details, unless the owner's own messages have changed them.
+
+    Earlier releases preferred the broker's place to the owner's: such an instruction stands as well.
+    """
+    is_claimed = due.claim is not None and told.place is not None and due.claim.place == told.place
+    place = told.place if is_claimed else due.place or told.place
+    own = told.own if due.own is None or _with_account(due.own, told.own) == told.own else due.own
+    return replace(due, place=place, own=own, other=due.other or told.other, claim=told.claim)
+
+
+def _with_book(
+    connection: sqlite3.Connection, due: SettlementInstruction, claimed_place: str | None
+) -> SettlementInstruction:
+    """Fill in the place and the owner's details that its messages leave out."""
+    if due.place is not None and due.own is not None and due.own.account is not None:
+        return due
+    book = details_for(connection, due.owner.lei or "", due.account.code)
+    isin, settles = due.terms.instrument.isin, due.terms.settlement_date
+    traded = Traded(due.account.code, due.net.currency, isin, due.place, settles=settles)
     try:
-        found = chosen(details_for(connection, due.owner.lei or "", due.account.code), traded)
+        # The counterparty's place may choose among the approved entries, but cannot bypass them.
+        found = chosen(book, traded._replace(place=due.place or claimed_place)) or chosen(book, traded)
     except TwoFitError:
         return due  # nobody can tell which is meant: it stays as the messages have it
-    return due if found is None else replace(due, place=due.place or found.place, own=due.own or found.own)
+    if found is None:
+        return due
+    own = _with_account(due.own, found.own) if due.own else found.own
+    return replace(due, place=due.place or found.place, own=own)
+
+
+def _with_account(stated: SettlementSide, known: SettlementSide | None) -> SettlementSide:
+    """Add the known safekeeping account to details that name the same agent and no account."""
+    if stated.account or known is None or not is_same_place(stated.agent or "", known.agent or ""):
+        return stated
+    return replace(stated, account=known.account)
+
+
+def disputes_about(connection: sqlite3.Connection, reference: str) -> tuple[Dispute, ...]:
+    """List the differences for which an instruction is held."""
+    rows = each(connection, "SELECT instruction FROM instruction WHERE reference = ?", reference)
+    return tuple(
+        one for (text,) in rows for one in find_disputes(SettlementInstruction.model_validate_json(text))
+    )
 
 
 def _is_unchanged(due: SettlementInstruction, last: Instructed) -> bool:

@@ -246,10 +246,8 @@ class Instructing:
                     fees=fund.fees,
                     accrued=fund.accrued,
                     net=fund.net,
-                    place=fund.place,
                     common=fund.common,
-                    own=fund.sides.get(role),
-                    other=fund.sides.get(_other(role)),
+                    **fund.details_for(role),
                 ),
             )
 
@@ -421,10 +419,6 @@ def _as_it_was_sent(cancellation: SettlementInstruction) -> SettlementInstructio
 
 def _movement(role: Role, side: Side) -> Movement:
     return Movement.RECEIVE if (role is Role.INVESTOR) is (side is Side.BUY) else Movement.DELIVER
-
-
-def _other(role: Role) -> Role:
-    return Role.INVESTOR if role is Role.BROKER else Role.BROKER
 
 
 def _told(connection: sqlite3.Connection, trade: str) -> Result | None:

@@ -90,7 +90,8 @@ async def test_an_allocation_that_names_only_accounts_settles_by_the_book(scene:
         assert ":97A::SAFE//12345" in first
         for text in (first, second):
             assert ":95P::PSET//JJSDJPJT" in text
-            assert ":95P::DEAG//AGNTJPJT\r\n:97A::SAFE//67890" in text
+            assert ":95P::DEAG//AGNTJPJT" in text
+            assert ":95P::SELL//BRKAJPJT\r\n:97A::SAFE//67890" in text
         assert "EVILJPJT" not in second
 
         keys = AuditKeys("of sp2", "sp2", KeyRing(keys_of("sp2", WITH_BACKUP["sp2"])), is_own=True)

@@ -69,6 +69,11 @@ class Iso20022Settings(FormatSettings):
         except OSError as error:
             raise ValueError(f"signed_by: {unreadable(self.signed_by or Path(), error)}") from error
 
+    @override
+    def codec_for_own_messages(self, message: str, layout: Mapping[str, Any]) -> Format:
+        """Return a codec that asks for no signature: only the client signs."""
+        return _codec(self.xsd_folder, None, self.wrapper, self.header, self.versions)
+
 
 @cache
 def _codec(

@@ -1,0 +1,47 @@
+"""Compares what the counterparty states about a firm's settlement details with the firm's own."""
+
+from typing import Final, NamedTuple
+
+from canonical.message import Role
+from canonical.settlement.instruction import SettlementInstruction
+from canonical.settlement.participants import parse_participant
+from canonical.settlement.standing_details import is_same_place
+from canonical.trade import SettlementSide
+
+_COMPARED: Final = ("agent", "participant", "account", "cash_agent", "cash_account")
+"""Not the account's name: it moves nothing, and firms spell it differently."""
+
+
+class Dispute(NamedTuple):
+    """A detail that the counterparty states differently. field: as in canonical.market.DETAILS."""
+
+    field: str
+    own: str
+    claimed: str
+
+
+def find_disputes(instruction: SettlementInstruction) -> tuple[Dispute, ...]:
+    """List the differences that hold an instruction. A detail that one side leaves out is no difference."""
+    claim, place = instruction.claim, instruction.place
+    if claim is None:
+        return ()
+    found = []
+    if place and claim.place and not is_same_place(place, claim.place):
+        found.append(Dispute("settlement_place", place, claim.place))
+    own = (instruction.own or SettlementSide()).model_dump()
+    if instruction.role is Role.INVESTOR:  # a broker without an account of its own lacks one
+        own["account"] = instruction.own_account
+    for name in _COMPARED:
+        ours, theirs = own[name], getattr(claim.side, name, None)
+        if ours and theirs and not _is_same(name, ours, theirs, place):
+            found.append(Dispute(f"{instruction.role.value}_{name}", ours, theirs))
+    return tuple(found)
+
+
+def _is_same(name: str, ours: str, theirs: str, place: str | None) -> bool:
+    if name == "participant":
+        one, other = parse_participant(ours, place), parse_participant(theirs, place)
+        if one and other:
+            return one == other
+        return (one.number if one else ours) == (other.number if other else theirs)
+    return is_same_place(ours, theirs) if name.endswith("agent") else ours == theirs

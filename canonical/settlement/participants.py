@@ -1,0 +1,64 @@
+"""Agents that are named by their participant number at a depository (MT 95R, ISO 20022 PrtryId).
+
+A number needs its data source scheme. `SettlementSide.participant` is the bare number where the place of
+settlement implies the scheme, so that it compares with formats that have none; otherwise "SCHEME/number".
+"""
+
+import re
+from collections.abc import Mapping
+from types import MappingProxyType
+from typing import Final, NamedTuple
+
+from canonical.trade import SettlementSide
+
+SCHEMES: Final[Mapping[str, str]] = MappingProxyType(
+    {
+        "DTCYUS33": "DTCYID",
+        "FRNYUS33": "USFW",
+        "CRSTGB22": "CRST",
+        "MGTCBEBE": "ECLR",
+        "CEDELULL": "CEDE",
+        "DAKVDEFF": "DAKV",
+        "INSECHZZ": "SCOM",
+        "JJSDJPJT": "JASDEC",
+    }
+)
+"""The scheme of each depository's participant numbers, by the first eight characters of its BIC."""
+
+_NUMBER_FIRST: Final = frozenset(("DTCYID", "USFW", "CRST"))  # these depositories match by number, not by BIC
+_BIC: Final = re.compile(r"[A-Z]{6}[A-Z0-9]{2}([A-Z0-9]{3})?")
+_WITH_SCHEME: Final = re.compile(r"([A-Z0-9]{1,8})/(.+)")
+
+
+class Participant(NamedTuple):
+    """A participant number with its data source scheme."""
+
+    scheme: str
+    number: str
+
+
+def identify_agent(side: SettlementSide | None, place: str | None) -> str | Participant | None:
+    """Return the BIC or the number that names a side's agent in an instruction; None if neither is usable."""
+    if side is None:
+        return None
+    participant = parse_participant(side.participant, place) if side.participant else None
+    if participant is not None and _scheme_at(place) == participant.scheme in _NUMBER_FIRST:
+        return participant
+    return side.agent if side.agent and _BIC.fullmatch(side.agent) else participant
+
+
+def parse_participant(text: str, place: str | None) -> Participant | None:
+    """Split a stated participant into scheme and number; None if its scheme is unknown."""
+    if found := _WITH_SCHEME.fullmatch(text):
+        return Participant(found[1], found[2])
+    scheme = _scheme_at(place)
+    return Participant(scheme, text) if scheme else None
+
+
+def format_participant(participant: Participant, place: str | None) -> str:
+    """Return the value of `SettlementSide.participant` for a number that came with its scheme."""
+    return participant.number if participant.scheme == _scheme_at(place) else "/".join(participant)
+
+
+def _scheme_at(place: str | None) -> str | None:
+    return SCHEMES.get((place or "")[:8])
