@@ -73,7 +73,7 @@ def _compare(instruction: SettlementInstruction, reading: Reading, mapping: Mapp
     for name, value in reading.items():
         if name in agreed and value != agreed[name] and not (value is None and name in _OPTIONAL):
             yield name
-    if reading.get("amounts"):
+    if reading.get("amounts") and instruction.function is Function.NEW:  # a cancellation moves no money
         yield from _compare_amounts(instruction, reading["amounts"])
 
 

@@ -161,6 +161,12 @@ def test_a_wrong_code_holds_the_instruction(
         with_mapping(tmp_path, name, old, new).instruct(told)
 
 
+def test_a_mapping_without_fees_still_cancels(tmp_path: Path):
+    fees = (Fee(kind=FeeKind.STAMP, charge=euro("1")),)
+    told = replace(SALE, fees=fees, net=Money(amount=Decimal("115516.21"), currency="EUR"))
+    assert with_mapping(tmp_path, "MT541", '"@fees/stamp"', '"accrued"').instruct(taking_back(told))
+
+
 @pytest.mark.parametrize("standard", ["mt", "iso"])
 def test_a_repo_is_never_written_as_a_trade(standard: str):
     repo = replace(SALE, terms=replace(SALE.terms, transaction_type=TransactionType.REPURCHASE))
