@@ -38,6 +38,14 @@ class FieldsOfShape(dict[str, Value]):
 
 
 @dataclass(frozen=True, slots=True)
+class NetworkReceipt:
+    """A network's ACK or NAK of a message that was sent. error: None for an ACK."""
+
+    reference: str
+    error: str | None
+
+
+@dataclass(frozen=True, slots=True)
 class Decoded:
     """One native message: its type in the format's words, its fields, and what is wrong with them.
 
@@ -48,6 +56,7 @@ class Decoded:
     doubts: fields that can mean two things, such as one given twice with two values; each refuses the message
     where its mapping reads the field.
     find_objections: works out `objections`, which few ask for.
+    receipt: where this is the copy of a settlement instruction behind the network's answer to it.
     """
 
     message: str
@@ -56,6 +65,7 @@ class Decoded:
     line: int | None = None
     doubts: tuple[Problem, ...] = field(default=())
     find_objections: Callable[[], tuple[Problem, ...]] = field(default=tuple, compare=False, repr=False)
+    receipt: NetworkReceipt | None = None
 
     @property
     def objections(self) -> tuple[Problem, ...]:

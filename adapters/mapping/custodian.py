@@ -1,19 +1,23 @@
 """Reads what a custodian answers to a settlement instruction."""
 
+import re
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from decimal import Decimal
 from typing import Any, Final
 
 from pydantic import ValidationError
 
 from adapters.bounded_problem import build_problem
-from adapters.format import Decoded
+from adapters.format import Decoded, NetworkReceipt
+from adapters.mapping.custodian_statuses import unknown_status
 from adapters.mapping.parts import gather
 from adapters.mapping.read import Given
 from adapters.mapping.rules import MappingFile
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
-from canonical.settlement.answer import CustodianAnswer, SettledPart, Stage
+from canonical.settlement.answer import CustodianAnswer, SettledPart, Stage, Text
+from canonical.settlement.markers import Marker, marked_status, with_status
+from canonical.settlement.reconciliation import ConfirmedDetails
 
 
 class PartSaid(SettledPart):
@@ -24,13 +28,23 @@ class PartSaid(SettledPart):
 
 
 class AnswerSaid(CustodianAnswer):
-    """What a mapping fills."""
+    """What a mapping fills.
+
+    confirms: what a confirmation repeats of the instruction. preliminary: its code, if it is a
+    pre-confirmation. is_duplicate: it is marked as a duplicate or a copy. part_remains: more is to settle.
+    """
 
     settled: PartSaid | None = None
+    confirms: ConfirmedDetails | None = None
+    preliminary: Text | None = None
+    is_duplicate: bool = False
+    part_remains: bool = False
 
 
-_WANTED = frozenset(CustodianAnswer.model_fields)
+_WANTED = frozenset(AnswerSaid.model_fields)
 _DONE_ALREADY: Final = "DCAN"
+_REVERSAL: Final = "sese.026"
+_CODE_OF_STATUS: Final = re.compile(r"(?:Prcg|Mtchg|Sttlm)Sts/.*Cd$")
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,27 +58,66 @@ class ReadAnswer:
     problems: tuple[Problem, ...]
     reference: str
     before: Decimal | None = None
+    confirms: ConfirmedDetails | None = None
 
 
 def read_custodian(mapping: MappingFile, decoded: Decoded, given: Given) -> ReadAnswer:
-    """What a custodian's message says."""
-    reading = gather(mapping, (decoded,), given, _WANTED, traced=True)
-    name, problems = str(reading.document.get("reference", "")), tuple(reading.problems)
+    """Read a custodian's message. A code of a status or a reason that is not known refuses nothing."""
+    doubts = tuple(one for one in decoded.doubts if not _CODE_OF_STATUS.search(one.field))
+    reading = gather(mapping, (replace(decoded, doubts=doubts),), given, _WANTED, traced=True)
+    name = str(reading.document.get("reference", ""))
+    unknown = [one for one in reading.problems if _is_unknown_status(one)]
+    problems = tuple(one for one in reading.problems if one not in unknown)
     if not problems:
-        known = [status for status in reading.document.get("statuses", ()) if "stage" in status]
-        document = {**reading.document, "statuses": list(map(_as_meant, known))}
+        statuses = [
+            *(unknown_status(one.value) for one in unknown),
+            *(_as_meant(status) for status in reading.document.get("statuses", ()) if "stage" in status),
+        ]
         try:
-            settled = AnswerSaid.model_validate(document).settled
-            if settled is not None:
-                left_out = {"before"} if settled.remains else {"before", "remains"}
-                document["settled"] = {
-                    name: value for name, value in document["settled"].items() if name not in left_out
-                }
-            before = settled.before if settled is not None else None
-            return ReadAnswer(CustodianAnswer.model_validate(document), (), name, before)
+            said = AnswerSaid.model_validate({**reading.document, "statuses": statuses})
+            answer = _marked(said, takes_back=said.takes_back or decoded.message.startswith(_REVERSAL))
+            before = said.settled.before if said.settled is not None else None
+            return ReadAnswer(answer, (), name, before, said.confirms)
         except ValidationError as error:
             problems = tuple(_told(error))
     return ReadAnswer(None, problems[:PROBLEMS_PER_MESSAGE_MAX], name)
+
+
+def read_receipt(receipt: NetworkReceipt, source: str) -> CustodianAnswer:
+    """Read the network's ACK or NAK of a message to a custodian. source: the digest of the receipt."""
+    if receipt.error is None:
+        status = marked_status(Stage.PROCESSING, Marker.ACK, "SWIFT has acknowledged the message")
+    else:
+        status = marked_status(Stage.REFUSED, Marker.NAK, f"NAK {receipt.error[:35]}".rstrip())
+    return CustodianAnswer(reference=source[:32], about=receipt.reference, statuses=(status,))
+
+
+def _is_unknown_status(problem: Problem) -> bool:
+    return problem.rule is Rule.UNKNOWN_CODE and problem.path.startswith("statuses")
+
+
+def _marked(said: AnswerSaid, *, takes_back: bool) -> CustodianAnswer:
+    """Convert to the form that the ledger has. A pre-confirmation settles nothing."""
+    answer = CustodianAnswer(reference=said.reference, about=said.about, statuses=said.statuses)
+    if said.preliminary is not None:
+        what = "the pre-confirmation is reversed" if takes_back else "pre-confirmed, and not settled yet"
+        status = marked_status(Stage.PENDING, Marker.PRECONFIRMED, f"{what} ({said.preliminary[:35]})")
+        answer = with_status(answer, status)
+    elif (part := said.settled) is not None:
+        settled = SettledPart(
+            quantity=part.quantity,
+            remains=part.remains or None,
+            amount=part.amount,
+            settled_on=part.settled_on,
+        )
+        answer = replace(answer, settled=settled, takes_back=takes_back)
+        if said.part_remains:
+            answer = with_status(
+                answer, marked_status(Stage.PROCESSING, Marker.PART_REMAINS, "a part remains")
+            )
+    if said.is_duplicate:
+        answer = with_status(answer, marked_status(Stage.PROCESSING, Marker.DUPLICATE, "a duplicate"))
+    return answer
 
 
 def _as_meant(status: dict[str, Any]) -> dict[str, Any]:

@@ -1,9 +1,10 @@
-"""The statuses that ISO 20022 tells of an instruction: each is an element that is there, with its reasons."""
+"""Reads the statuses of an MT548, a sese.024 and a sese.027, each with its reasons."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any
 
 from canonical.settlement.answer import Stage
+from canonical.settlement.markers import Marker
 
 _OF_INSTRUCTION: Mapping[str, Stage] = {
     "AckdAccptd": Stage.ACCEPTED,
@@ -29,6 +30,54 @@ _OF_CANCELLATION: Mapping[str, Stage] = {
     "Rjctd": Stage.CANCEL_REFUSED,
 }
 """sese.027."""
+_OF_MT548: Mapping[str, Stage] = {
+    "IPRC//PACK": Stage.ACCEPTED,
+    "IPRC//CGEN": Stage.ACCEPTED,
+    "IPRC//PPRC": Stage.PROCESSING,
+    "IPRC//REPR": Stage.PROCESSING,
+    "IPRC//REJT": Stage.REFUSED,
+    "IPRC//CAND": Stage.CANCELLED,
+    "IPRC//CANP": Stage.CANCEL_PENDING,
+    "IPRC//CPRC": Stage.CANCEL_ASKED,
+    "IPRC//MPRC": Stage.CHANGE_ASKED,
+    "CPRC//PACK": Stage.CANCEL_PENDING,
+    "CPRC//REPR": Stage.CANCEL_PENDING,
+    "CPRC//CANP": Stage.CANCEL_PENDING,
+    "CPRC//CAND": Stage.CANCELLED,
+    "CPRC//DEND": Stage.CANCEL_REFUSED,
+    "CPRC//REJT": Stage.CANCEL_REFUSED,
+    "MTCH//MACH": Stage.MATCHED,
+    "MTCH//NMAT": Stage.UNMATCHED,
+    "INMH//MACH": Stage.PROCESSING,
+    "INMH//NMAT": Stage.UNMATCHED,
+    "SETT//PEND": Stage.PENDING,
+    "SETT//PENF": Stage.FAILING,
+}
+"""Field 25D. A code with an issuer between the slashes is the custodian's own."""
+
+
+def of_mt548(found: Any, _: object) -> list[dict[str, Any]]:
+    """Read the STAT sequences of an MT548."""
+    statuses = []
+    for sequence in (one for place in found for one in place if isinstance(one, dict)):
+        reasons = tuple(map(_mt_reason, sequence.get("REAS", ())))
+        for name, field in sequence.items():
+            if name.startswith("25") and isinstance(field, dict):
+                code = f"{name[2:]}/{field.get('issuer', '')}/{field.get('code', '')}"
+                known = _OF_MT548.get(code)
+                statuses.append({"stage": known, "reasons": reasons} if known else unknown_status(code))
+    return statuses
+
+
+def _mt_reason(sequence: dict[str, Any]) -> dict[str, str]:
+    code = next((field.get("code") for name, field in sequence.items() if name.startswith("24")), None)
+    texts = {"code": code, "text": sequence.get("70REAS", {}).get("text")}
+    return {name: text for name, text in texts.items() if isinstance(text, str)}
+
+
+def unknown_status(code: str) -> dict[str, Any]:
+    """Build a status that changes nothing, and is shown as it came."""
+    return {"stage": Stage.PROCESSING, "reasons": ({"code": Marker.UNKNOWN.value, "text": code[:100]},)}
 
 
 def of_instruction(found: Any, _: object) -> list[dict[str, Any]]:
@@ -42,14 +91,21 @@ def of_cancellation(found: Any, _: object) -> list[dict[str, Any]]:
 
 
 def _statuses(known: Mapping[str, Stage], found: Any) -> list[dict[str, Any]]:
-    """The canonical statuses. What a custodian calls by a name of its own is left out."""
+    """The canonical statuses."""
     choices = (choice for place in found for choice in place if isinstance(choice, dict))
     return [
         {"stage": known[name], "reasons": tuple(_reasons(told))}
+        if name in known
+        else unknown_status(_own_code(name, told))
         for choice in choices
         for name, told in choice.items()
-        if name in known
     ]
+
+
+def _own_code(name: str, told: Any) -> str:
+    """Return the code of a proprietary status, or else the name of its element."""
+    own = told.get("PrtrySts") if isinstance(told, dict) else None
+    return f"{own.get('Issr', '')}/{own.get('Id', '')}" if isinstance(own, dict) else name
 
 
 def _reasons(told: Any) -> Iterator[dict[str, str]]:

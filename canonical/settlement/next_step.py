@@ -10,31 +10,38 @@ place. The same due and the same past give the same message, with the same refer
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from canonical.amounts import total
 from canonical.base import Term
-from canonical.settlement.answer import CustodianAnswer, Stage
+from canonical.settlement.answer import CustodianAnswer
 from canonical.settlement.identifiers import cancellation_reference, instruction_reference
 from canonical.settlement.instruction import Function, SettlementInstruction
+from canonical.settlement.lifecycle import Progress, State, progress_of
 
 
 class Standing(Term):
-    """How an instruction stands with the custodian."""
+    """What an instruction's state means for the next message. The store and `--json` have these words."""
 
     INCOMPLETE = "incomplete"  # nobody was told: details are missing, or the kind of security is in doubt
     INSTRUCTED = "instructed"  # told, and not refused so far
-    REFUSED = "refused"  # the custodian does not carry it out: a corrected one takes its place
+    REFUSED = "refused"  # rejected, refused by the network, or cancelled by the custodian alone
     CANCELLING = "cancelling"  # to be taken back: the custodian has not confirmed that yet
     CANCELLED = "cancelled"
     KEPT = "kept"  # the custodian does not take it back: a person has to speak with it
     SETTLED = "settled"  # in full
 
 
+_REPLACEABLE = (Standing.INCOMPLETE, Standing.REFUSED, Standing.CANCELLED)
+
+
 @dataclass(frozen=True, slots=True)
 class Instructed:
-    """An instruction that a custodian was given, and how it stands."""
+    """An instruction that a custodian was given, and how it stands.
+
+    is_repairable: it is rejected, and the custodian may still carry it out.
+    """
 
     instruction: SettlementInstruction
     standing: Standing
+    is_repairable: bool = False
 
 
 def next_instruction(
@@ -46,16 +53,14 @@ def next_instruction(
     before: all instructions of the fund, the latest last.
     """
     last = before[-1] if before else None
-    if last is None or last.standing is Standing.CANCELLED:
-        return _numbered(due, len(before) + 1) if due is not None else None
-    is_same = due is not None and _says_the_same(due, last.instruction)
-    match last.standing:
-        case Standing.REFUSED | Standing.INCOMPLETE:
-            return _numbered(due, len(before) + 1) if due is not None and not is_same else None
-        case Standing.INSTRUCTED:
-            return None if is_same else taking_back(last.instruction)
-        case _:
+    if last is not None and last.standing is not Standing.CANCELLED:
+        if due is not None and _says_the_same(due, last.instruction):
             return None
+        if last.standing is Standing.INSTRUCTED or (last.standing is Standing.REFUSED and last.is_repairable):
+            return taking_back(last.instruction)
+    if due is None or any(one.standing not in _REPLACEABLE for one in before):
+        return None
+    return _numbered(due, len(before) + 1)
 
 
 def standing_of(
@@ -65,22 +70,20 @@ def standing_of(
 
     is_taken_back: whether the custodian was told to cancel it.
     """
-    parts = [(answer.settled.quantity, answer.takes_back) for answer in answers if answer.settled is not None]
-    if total(-quantity if back else quantity for quantity, back in parts) >= instruction.quantity:
+    progress = progress_of(instruction, answers, is_taken_back=is_taken_back)
+    return standing_at(progress, is_taken_back=is_taken_back)
+
+
+def standing_at(progress: Progress, *, is_taken_back: bool) -> Standing:
+    """Summarise an instruction's progress. Nothing replaces one by which anything has moved."""
+    if progress.state is State.SETTLED:
         return Standing.SETTLED
-    standing = Standing.CANCELLING if is_taken_back else Standing.INSTRUCTED
-    for answer in answers:
-        stages = {status.stage for status in answer.statuses}
-        if Stage.CANCELLED in stages:
-            # One that the custodian cancels by itself has to be corrected, as one that it refuses.
-            standing = Standing.CANCELLED if is_taken_back else Standing.REFUSED
-        elif Stage.CANCEL_REFUSED in stages or (
-            Stage.REFUSED in stages and answer.about != instruction.reference
-        ):
-            standing = Standing.KEPT
-        elif Stage.REFUSED in stages:
-            standing = Standing.CANCELLED if is_taken_back else Standing.REFUSED
-    return standing
+    if progress.is_dead:
+        ended = Standing.CANCELLED if is_taken_back else Standing.REFUSED
+        return Standing.KEPT if progress.has_moved else ended
+    if is_taken_back:
+        return Standing.KEPT if progress.is_cancellation_refused else Standing.CANCELLING
+    return Standing.REFUSED if progress.state is State.REJECTED else Standing.INSTRUCTED
 
 
 def _says_the_same(due: SettlementInstruction, told: SettlementInstruction) -> bool:

@@ -6,6 +6,8 @@ The codes are those of ISO 15022 and ISO 20022, which share them.
 from collections.abc import Mapping
 from types import MappingProxyType
 
+from canonical.settlement.markers import Marker
+
 REASONS: Mapping[str, tuple[str, str]] = MappingProxyType(
     {
         "ADEA": ("it came after the custodian's deadline", "カストディアンの締切後に届きました"),
@@ -47,6 +49,7 @@ REASONS: Mapping[str, tuple[str, str]] = MappingProxyType(
         "CLAT": ("the counterparty instructed too late", "相手方の指図が遅れました"),
         "DCAN": ("it was cancelled before", "すでに取り消されています"),
         "DSET": ("it has settled already", "すでに決済されています"),
+        "NRGN": ("the custodian does not find the instruction", "カストディアンに該当する指図がありません"),
         "DPRG": ("it is being settled", "決済処理中です"),
     }
 )
@@ -75,8 +78,38 @@ LACKING: Mapping[str, tuple[str, str]] = MappingProxyType(
     }
 )
 """Why an instruction was not sent, by the detail that it lacks."""
+CONFIRMED_FIELDS: Mapping[str, tuple[str, str]] = MappingProxyType(
+    {
+        "security": ("security", "銘柄"),
+        "direction": ("direction", "受渡区分"),
+        "payment": ("kind of payment", "決済方法"),
+        "quantity": ("quantity", "数量"),
+        "quantity_type": ("type of quantity", "数量の種類"),
+        "price": ("price", "単価"),
+        "trade_date": ("trade date", "約定日"),
+        "settlement_date": ("settlement date", "受渡日"),
+        "amount": ("amount", "金額"),
+        "cash_direction": ("direction of cash", "入出金区分"),
+        "account": ("safekeeping account", "保管口座"),
+        "cash_account": ("cash account", "資金口座"),
+    }
+)
+"""The fields in which a confirmation is compared with its instruction."""
+
+
+def discrepancy_in_words(field: str, confirmed: str, instructed: str) -> tuple[str, str]:
+    """Describe a difference between a confirmation and its instruction, in English and Japanese."""
+    english, japanese = CONFIRMED_FIELDS.get(field, (field, field))
+    return (
+        f"the custodian confirms another {english}: {confirmed}, instructed {instructed}",
+        f"決済通知の{japanese}が指図と違います: 通知は{confirmed}、指図は{instructed}",
+    )
 
 
 def in_words(code: str, text: str) -> tuple[str, str]:
     """A reason in English and Japanese; the custodian's own text where the code is not known."""
+    if code == Marker.NAK:
+        return f"SWIFT has refused the message ({text})", f"SWIFTが電文を拒否しました({text})"
+    if code == Marker.PRECONFIRMED:
+        return text, f"事前確認であり、決済は完了していません({text.rpartition(' ')[2].strip('()')})"
     return REASONS.get(code, (text or code, text or code))

@@ -15,6 +15,7 @@ from canonical.answer_text import awaited_text, change_text, problem_text, unaff
 from canonical.difference_words import difference_text, explained
 from canonical.message import Role
 from canonical.result import Partner, Rejection, Result
+from canonical.settlement.lifecycle import State
 from canonical.submission import Submission
 from node.commands.market_clock import MarketClock
 from node.commands.plain_table import on_one_line
@@ -94,7 +95,10 @@ def how_it_settles(one: SettlingFund) -> str:
         if one.settled != "0" and one.standing != "settled"
         else ""
     )
-    return f"{one.institution}, {one.account}: {one.standing}{said}{part}"
+    if one.state in (State.WRITTEN, State.REFUSED_BY_NETWORK):
+        return f"{one.institution}, {one.account}: {one.state.replace('_', ' ')}"
+    more = f", {one.state}" if one.state in (State.HELD, State.REVERSED) else ""
+    return f"{one.institution}, {one.account}: {one.standing}{more}{said}{part}"
 
 
 def print_course(console: Console, found: Trace, clock: MarketClock) -> None:

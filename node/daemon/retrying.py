@@ -13,6 +13,7 @@ from node.outbound.retryable import retry_copies, retry_reply
 from node.replica.application import Handlers
 from node.replica.assembly import TAKEN_UP_MAX
 from node.replica.replica import Replica
+from node.settlement.holds import stop_waiting
 from node.store.set_aside import (
     WorkItem,
     WorkKind,
@@ -126,4 +127,5 @@ def _dismiss(connection: sqlite3.Connection, name: str) -> Outcome:
     if item.kind is WorkKind.MATCHING:
         return Outcome(refused=(f"{name}: matching cannot be skipped, as all nodes must reach one result",))
     dismiss(connection, item)
+    stop_waiting(connection, item)
     return Outcome(done=(f"{name}: dismissed {item.subject}",))

@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 from canonical.encoding import canonical_bytes
 from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason, Stage
 from canonical.settlement.instruction import SettlementInstruction
-from canonical.settlement.next_step import Standing
+from canonical.settlement.next_step import Standing, taking_back
 from node.governance.key_grants import KeyOfDay
 from node.inspection.view import View
 from node.ledger.entry import DocumentEntry, EntryKind, GrantEntry, KeyEntry, SealedEntry, decode_entry
@@ -22,17 +22,12 @@ from node.register.ledger_time import machine_clock, on_the_clock
 from node.replica.replica import head
 from node.sealing.own_secrets import sealed_alone
 from node.sealing.sealing import new_secret
-from node.settlement.answers import answers_about, known_answers
 from node.settlement.notes import Answered, Told
-from node.settlement.settled_parts import settled_quantity
+from node.settlement.records import find_instruction, known_answers
 from node.settlement.span import begun, ended, span_of
 from node.setup.cards import SetupError
 from node.store.store import each
 
-_WAITING = """
-    SELECT institution, standing, taken_back, reference, instruction FROM instruction
-    WHERE ? IN (reference, taken_back)
-"""
 _TOLD = """
     SELECT entry, trade, account, number, instruction.position, latest, standing, instruction
     FROM instruction JOIN decided USING (position) JOIN day_key USING (key_id)
@@ -45,15 +40,13 @@ def heard_by_telephone(view: View, reference: str, person: str) -> list[KeyEntry
 
     reference: of the instruction, or of its cancellation. Raises SetupError where nobody waits for that.
     """
-    rows = each(view.connection, _WAITING, reference)
-    if not rows:
+    record = find_instruction(view.connection, reference)
+    if record is None:
         raise SetupError(f"no custodian was instructed with the reference {reference}")
-    [(lei, standing, taken_back, instructed, text)] = rows
+    lei, standing, taken_back = record.institution, record.standing, taking_back(record.instruction).reference
     if standing not in (Standing.CANCELLING, Standing.KEPT):
         raise SetupError(f"the instruction {reference} is {standing}: nobody waits for its cancellation")
-    quantity = SettlementInstruction.model_validate_json(text).quantity
-    answers = answers_about(view.connection, lei, instructed)
-    if standing == Standing.KEPT and settled_quantity(answers, quantity) > 0:
+    if standing == Standing.KEPT and record.progress.has_moved:
         raise SetupError(
             f"all or a part has settled by the instruction {reference}, so no other one takes its place:"
             " have the institution put the rest right with its custodian"

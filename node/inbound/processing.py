@@ -205,7 +205,7 @@ class MessageProcessor:
             case UnresolvedMessage():
                 return self._resolve(connection, client, raw, number, item)
             case FromCustodian():
-                problem = take_answer(connection, client.institution.lei, item.answer, item.before)
+                problem = take_answer(connection, self._deliveries, client, item)
                 if problem is not None:
                     return self.keep_item(connection, raw, number, refuse_custodian(client, item, problem))
                 note_item(connection, raw, item, Fate.RECORDED, item.answer.reference)

@@ -102,7 +102,8 @@ class Said(PrintedModel):
 class SettlingFund(PrintedModel):
     """How a fund's part of a trade settles for an institution that this node acts for.
 
-    standing, said: of its last instruction, and what the custodian said last of it. why: in words.
+    state: of its last instruction. standing: the same in fewer words. said: the custodian's last status.
+    why: in words. differences: the fields in which the custodian's confirmations differ from it.
     """
 
     institution: str
@@ -110,6 +111,7 @@ class SettlingFund(PrintedModel):
     account: str
     reference: str
     uti: str
+    state: str
     standing: str
     said: str | None
     why: tuple[str, ...]
@@ -117,6 +119,7 @@ class SettlingFund(PrintedModel):
     settled: str
     net: str
     currency: str
+    differences: tuple[str, ...] = ()
 
 
 class Trace(PrintedModel):

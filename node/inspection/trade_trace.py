@@ -120,6 +120,7 @@ def _settling(view: View, trade: str) -> Iterator[SettlingFund]:
                 account=one.account,
                 reference=one.reference,
                 uti=one.uti,
+                state=one.state,
                 standing=one.standing,
                 said=one.stage,
                 why=tuple(english for english, _ in one.why),
@@ -127,6 +128,7 @@ def _settling(view: View, trade: str) -> Iterator[SettlingFund]:
                 settled=plain(one.settled),
                 net=plain(one.net.amount),
                 currency=one.net.currency,
+                differences=tuple(dict.fromkeys(each_one.field for each_one in one.discrepancies)),
             )
 
 

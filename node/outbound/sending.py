@@ -23,6 +23,7 @@ from node.clients.client import Client
 from node.history.after_restore import TOLD_AGAIN
 from node.outbound.answer_files import WAITING, Outgoing, collected
 from node.outbound.silent_backups import HELD_BACK
+from node.store.instruction_changes import touch_instructions
 from node.store.internal_errors import raise_error_alarm, raise_if_fatal
 from node.store.sealed_days import SealedDays
 from node.store.store import Store, each
@@ -168,6 +169,7 @@ def _mark(connection: sqlite3.Connection, sent: list[tuple[int, Outgoing]]) -> N
     """sent: when a link took each, in microseconds since 1970."""
     rows = [(at, number) for at, going in sent for number in going.numbers]
     connection.executemany("UPDATE delivery SET delivered = ? WHERE number = ?", rows)
+    touch_instructions(connection, (going.delivery.id for _, going in sent))
 
 
 _AGAIN = "~"  # in no other id

@@ -10,12 +10,14 @@ from typing import NamedTuple
 
 from canonical.message import Role
 from canonical.result import OUTCOME, Difference, Result, TradeStatus, is_told_alone
+from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing
 from canonical.settlement.would_fail import DISPUTED, Turn, knows_best
 from node.inspection.view import View
 from node.overview import failing_words as words
 from node.overview.facts import Reader
 from node.overview.failing_words import Said
+from node.overview.settlement_exceptions import list_exceptions
 from node.overview.today import Acts, OpenCause, OpenRow, Words
 from node.settlement.completing import disputes_about
 from node.settlement.shown import Settling, settling
@@ -80,7 +82,7 @@ def troubles(
     other = reader.name(trade.investor if reader.role is Role.BROKER else trade.broker)
     instructed = settling(view.connection, institution, trade.id)
     if is_late:
-        instructed = tuple(one for one in instructed if one.standing is Standing.INSTRUCTED)
+        instructed = tuple(one for one in instructed if _outlasts_its_day(one))
     lacks = {(one.account, field) for one in instructed for field in one.lacks}
     is_agreed = trade.status is TradeStatus.MATCH_AGREED  # else it is cancelled
     for held in (one for one in instructed if is_agreed and DISPUTED in one.lacks):
@@ -94,6 +96,11 @@ def troubles(
             yield _of_detail(trade, account, one, reader.role, other)
     for each_fund in (one for one in instructed if is_agreed or one.standing is Standing.KEPT):
         yield from _instructed(trade, each_fund, reader.role, other)
+
+
+def _outlasts_its_day(one: Settling) -> bool:
+    """Whether a fund is still listed after its settlement date: people may have settled others by hand."""
+    return one.standing is Standing.INSTRUCTED or one.is_second or bool(one.discrepancies)
 
 
 def _told_alone(view: View, trade: IndexedTrade) -> Iterator[tuple[str | None, Difference]]:
@@ -128,6 +135,8 @@ def _instructed(trade: IndexedTrade, one: Settling, reader: Role, name: str) -> 
     why = one.why[0] if one.why else ("", "")
     if one.is_second:
         yield Trouble(trade, one.account, None, Acts.YOU, words.settles_twice())
+    for found in list_exceptions(one, reader, name):
+        yield Trouble(trade, one.account, *found)
     match one.standing:
         case Standing.INCOMPLETE if one.doubt is not None:
             yield Trouble(trade, one.account, None, Acts.YOU, words.kind_in_doubt(one.doubt))
@@ -135,13 +144,13 @@ def _instructed(trade: IndexedTrade, one: Settling, reader: Role, name: str) -> 
             for field in (field for field in one.lacks if field != DISPUTED):
                 acts = _of_owner(knows_best(field), reader)
                 yield Trouble(trade, one.account, field, acts, words.missing(field, acts, name))
-        case Standing.REFUSED:
+        case Standing.REFUSED if one.state is not State.REFUSED_BY_NETWORK:
             yield Trouble(trade, one.account, None, Acts.YOU, words.refused(why))
         case Standing.KEPT:
             is_agreed = trade.status is TradeStatus.MATCH_AGREED
             said = (
                 words.settled_before(name, is_agreed=is_agreed)
-                if one.settled
+                if one.settled or one.discrepancies
                 else words.kept(is_agreed=is_agreed)
             )
             yield Trouble(trade, one.account, None, Acts.YOU, said)

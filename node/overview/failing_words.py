@@ -45,7 +45,7 @@ class Said(NamedTuple):
 
 def unlike(field: str, acts: Acts, name: str, yours: str, theirs: str) -> Said:
     """Of a detail that the sides state otherwise. Who has it wrong in its records acts; of none, both."""
-    en, ja = _called(field)
+    en, ja = detail_names(field)
     if acts is Acts.YOU:
         return Said(
             Words(
@@ -79,7 +79,7 @@ def unlike(field: str, acts: Acts, name: str, yours: str, theirs: str) -> Said:
 
 def disputed(field: str, name: str, yours: str, theirs: str) -> Said:
     """Describe an instruction that is held because the counterparty states an own detail differently."""
-    en, ja = _called(field)
+    en, ja = detail_names(field)
     return Said(
         Words(
             en=f"Your {en}: {name} has {theirs}, you say {yours}. Your custodian was not instructed.",
@@ -94,7 +94,7 @@ def disputed(field: str, name: str, yours: str, theirs: str) -> Said:
 
 def unstated(field: str, acts: Acts, name: str) -> Said:
     """Of a detail that the trade's market asks for, and neither side has stated."""
-    en, ja = _called(field)
+    en, ja = detail_names(field)
     if acts is Acts.BOTH:
         title = Words(
             en=f"The {en} is missing: this market asks for it.", ja=f"この市場で必要な{ja}が未通知です。"
@@ -131,7 +131,7 @@ def reported(acts: Acts, name: str, why: tuple[str, str]) -> Said:
 
 def missing(field: str, acts: Acts, name: str) -> Said:
     """Of a detail without which the reader's custodian is not instructed."""
-    en, ja = _called(field)
+    en, ja = detail_names(field)
     if acts is Acts.THEY:
         return Said(
             Words(
@@ -183,8 +183,8 @@ def refused(why: tuple[str, str]) -> Said:
             en=f"Your custodian rejects the instruction{en}.", ja=f"カストディアンが指図を却下しました{ja}。"
         ),
         Words(
-            en="Settle it by hand with your custodian, or correct the trade: then a new instruction leaves.",
-            ja="カストディアンと直接処理するか、約定を訂正してください。訂正すると新しい指図が送信されます。",
+            en="Have your custodian repair it, or correct the trade: then it is cancelled and replaced.",
+            ja="カストディアンに修正を依頼するか、約定を訂正してください。訂正すると指図を取り消して再送します。",
         ),
     )
 
@@ -259,7 +259,8 @@ def settles(first: date, count: int, day: date) -> Words:
     return Words(en=f"{which} settles on {first}.", ja=japanese.with_days(ja))
 
 
-def _called(field: str) -> tuple[str, str]:
+def detail_names(field: str) -> tuple[str, str]:
+    """Return the English and the Japanese name of a settlement detail."""
     name = field if field in _ENGLISH else field.partition("_")[2]
     return _ENGLISH[name], _JAPANESE[name]
 

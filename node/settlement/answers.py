@@ -1,7 +1,7 @@
 """What custodians answer. It goes onto the ledger for all SPs of the institution, and counts from there on.
 
-take_answer(connection, lei, answer)      from a custodian: None, or why it belongs to nothing
-CustodianAnswers.take(...)                from the ledger
+take_answer(...)              from a custodian: None, or why it is not taken
+CustodianAnswers.take(...)    from the ledger
 """
 
 import datetime
@@ -9,35 +9,37 @@ import sqlite3
 from collections.abc import Iterator
 from dataclasses import replace
 from decimal import Decimal
+from functools import partial
 
 from pydantic import TypeAdapter
 
+from canonical.amounts import total
 from canonical.encoding import canonical_bytes, from_canonical_bytes
 from canonical.problems import Problem, Rule
-from canonical.settlement.answer import CustodianAnswer
-from canonical.settlement.instruction import SettlementInstruction
+from canonical.settlement.answer import CustodianAnswer, SettledPart
+from canonical.settlement.instruction import QuantityType, SettlementInstruction
+from canonical.settlement.lifecycle import progress_of
+from canonical.settlement.markers import Marker, as_repairable, has_marker
+from canonical.settlement.next_step import taking_back
+from canonical.settlement.reconciliation import with_discrepancies
+from node.clients.client import Client
+from node.clients.parsing import FromCustodian
 from node.ledger.entry import SealedEntry
+from node.outbound.deliveries import Deliveries
 from node.publishing.outbox import queue_custodian
 from node.register.register import Register
 from node.sealing.own_secrets import OwnSecrets
 from node.sealing.sealing import SealBrokenError, open_sealed
+from node.settlement.dispatch import as_it_was_sent
 from node.settlement.instructing import Instructing, keep_instruction
 from node.settlement.notes import NOTE, Answered, EarlierAnswer, Told
-from node.settlement.settled_parts import standing_by, with_rest
+from node.settlement.records import DELIVERED, InstructionRecord, find_instruction
 from node.store.store import each
 
 _ANSWER: TypeAdapter[CustodianAnswer] = TypeAdapter(CustodianAnswer)
 _UNKNOWN = "no instruction of yours has this reference: name the one that your answer is about"
 
-_FIND = """
-    SELECT reference, trade, instruction, latest > position FROM instruction
-    WHERE institution = ?1 AND (reference = ?2 OR taken_back = ?2)
-"""
-_ABOUT = """
-    SELECT custodian_answer.position, day, answer FROM instruction JOIN custodian_answer
-    ON custodian_answer.institution = instruction.institution AND about IN (instruction.reference, taken_back)
-    WHERE instruction.institution = ? AND instruction.reference = ? ORDER BY custodian_answer.position
-"""
+_IS_QUEUED = f"SELECT {DELIVERED} FROM instruction WHERE reference = ?"  # noqa: S608 - a constant
 _SAID_AS = """
     SELECT answer FROM custodian_answer
     WHERE institution = ?1 AND about = ?2
@@ -46,21 +48,47 @@ _SAID_AS = """
 
 
 def take_answer(
-    connection: sqlite3.Connection, lei: str, answer: CustodianAnswer, before: Decimal | None = None
+    connection: sqlite3.Connection, deliveries: Deliveries, client: Client, item: FromCustodian
 ) -> Problem | None:
-    """Queue a custodian's answer for the ledger; where it is about no instruction, say so.
-
-    before: how much had settled before what it tells of.
-    """
-    found = each(connection, _FIND, lei, answer.about)
-    if not found:
+    """Queue an answer for the ledger, unless its custodian has no instruction with that reference."""
+    answer, lei = item.answer, client.institution.lei
+    record = find_instruction(connection, answer.about)
+    instruction = record.instruction if record is not None and record.institution == lei else None
+    asked = deliveries.holders(connection, taking_back(instruction)) if instruction is not None else ()
+    if record is None or client.name not in (one.name for one in asked):
         return Problem(field="about", value=answer.about, rule=Rule.UNKNOWN_REFERENCE, text=_UNKNOWN)
+    if answer.about == record.instruction.reference:
+        answer = replace(answer, statuses=tuple(map(as_repairable, answer.statuses)))
     if answer.settled is not None:
-        [(*_, text, _)] = found
-        instructed = SettlementInstruction.model_validate_json(text).quantity
-        answer = replace(answer, settled=with_rest(answer.settled, before, instructed))
-    queue_custodian(connection, lei, canonical_bytes(Answered(answer=answer)))
+        answer = replace(answer, settled=_with_rest(answer.settled, item.before, record.instruction.quantity))
+        if item.confirms is not None:
+            answer = with_discrepancies(answer, item.confirms, _as_sent(connection, record.instruction))
+    if not _is_known_duplicate(record, answer):
+        queue_custodian(connection, lei, canonical_bytes(Answered(answer=answer)))
     return None
+
+
+def _with_rest(part: SettledPart, before: Decimal | None, instructed: Decimal) -> SettledPart:
+    """Add what remains where the custodian says what had settled before: that tells equal parts apart."""
+    if part.remains is not None or before is None:
+        return part
+    remains = total((instructed, -before, -part.quantity))
+    return replace(part, remains=remains) if remains > 0 else part
+
+
+def _as_sent(connection: sqlite3.Connection, instruction: SettlementInstruction) -> SettlementInstruction:
+    """Add the quantity type, which only the node that has sent an instruction knows."""
+    if each(connection, _IS_QUEUED, instruction.reference) == [(None,)]:
+        return instruction
+    return replace(instruction, quantity_type=as_it_was_sent(instruction).quantity_type or QuantityType.UNITS)
+
+
+def _is_known_duplicate(record: InstructionRecord, answer: CustodianAnswer) -> bool:
+    """Return whether a duplicate changes nothing. Nodes of earlier releases would count it again."""
+    if not has_marker(answer, Marker.DUPLICATE):
+        return False
+    progress = partial(progress_of, record.instruction, is_taken_back=record.is_taken_back)
+    return progress(record.answers) == progress((*record.answers, answer))
 
 
 class CustodianAnswers:
@@ -106,14 +134,11 @@ class CustodianAnswers:
             self._follow(connection, lei, one.answer)
 
     def _follow(self, connection: sqlite3.Connection, lei: str, answer: CustodianAnswer) -> None:
-        for reference, trade, text, is_taken_back in each(connection, _FIND, lei, answer.about):
-            instruction = SettlementInstruction.model_validate_json(text)
-            told = answers_about(connection, lei, reference)
-            standing = standing_by(instruction, told, is_taken_back=bool(is_taken_back))
-            connection.execute(
-                "UPDATE instruction SET standing = ? WHERE reference = ?", (standing.value, reference)
-            )
-            self._instructing.go_on(connection, lei, trade)
+        record = find_instruction(connection, answer.about)
+        if record is not None and record.institution == lei:
+            query = "UPDATE instruction SET standing = ? WHERE reference = ?"
+            connection.execute(query, (record.standing.value, record.instruction.reference))
+            self._instructing.go_on(connection, lei, record.trade)
 
     def forget(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> None:
         """Drop those of a destroyed day."""
@@ -145,18 +170,3 @@ def _since_the_opposite(said: list[str], answer: CustodianAnswer) -> Iterator[st
         if known.settled is not None and known.takes_back is not answer.takes_back:
             return
         yield text
-
-
-def answers_about(connection: sqlite3.Connection, lei: str, reference: str) -> list[CustodianAnswer]:
-    """All answers to an instruction and to its cancellation, the latest last."""
-    return [one.answer for one in known_answers(connection, lei, reference)]
-
-
-def known_answers(connection: sqlite3.Connection, lei: str, reference: str) -> list[EarlierAnswer]:
-    """The same, as the ledger has them."""
-    return [
-        EarlierAnswer(
-            position=position, day=datetime.date.fromisoformat(day), answer=_ANSWER.validate_json(text)
-        )
-        for position, day, text in each(connection, _ABOUT, lei, reference)
-    ]

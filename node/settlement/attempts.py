@@ -29,6 +29,26 @@ def attempt_instruction(
     return deliveries.attempt_whole(connection, lambda: _describe(connection, deliveries, *which), instruct)
 
 
+def attempt_message(
+    connection: sqlite3.Connection,
+    deliveries: Deliveries,
+    which: tuple[str, str, str],
+    queue: Callable[[], object],
+) -> bool:
+    """The same for a message that is written down. which: LEI, trade and the message's reference.
+
+    It stays this node's to send if another SP takes over, as it is held here.
+    """
+    forget_attempt(connection, which)
+    return deliveries.attempt_whole(connection, lambda: _describe(connection, deliveries, *which), queue)
+
+
+def forget_attempt(connection: sqlite3.Connection, which: tuple[str, str, str]) -> None:
+    """Remove the item and the alarm of a message that has failed before."""
+    if find_state(connection, named := _named(*which)) is not None:
+        remove(connection, named)
+
+
 def _describe(
     connection: sqlite3.Connection, deliveries: Deliveries, lei: str, trade: str, fund: str
 ) -> WorkItem:

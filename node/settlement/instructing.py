@@ -22,13 +22,13 @@ from canonical.message import Role
 from canonical.result import OUTCOME, Result, TradeStatus
 from canonical.settlement.agreed import agreed_funds
 from canonical.settlement.identifiers import unique_trade_identifier
-from canonical.settlement.instruction import Function, Movement, QuantityType, SettlementInstruction
+from canonical.settlement.instruction import Function, Movement, SettlementInstruction
+from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Instructed, Standing, next_instruction, taking_back
-from canonical.settlement.quantity_type import KindDoubt, KindEvidence, decide_quantity_type
+from canonical.settlement.quantity_type import KindDoubt, KindEvidence
 from canonical.settlement.would_fail import lacking
 from canonical.submission import SUBMISSION, Submission
 from canonical.trade import Side
-from node.clients.client import Client
 from node.clients.known_fields import is_known_to_all
 from node.clients.served import Served
 from node.outbound.deliveries import Deliveries
@@ -37,17 +37,19 @@ from node.register.register import Register
 from node.sealing.document import Document
 from node.settlement.attempts import attempt_instruction
 from node.settlement.completing import completed, is_left_to_people
-from node.settlement.kind_evidence import collect_evidence
-from node.settlement.kind_holds import clear_hold, held_trades, record_hold, tell_holds
-from node.settlement.missing_custodians import (
-    have_wait,
+from node.settlement.dispatch import Dispatcher
+from node.settlement.holds import (
+    Hold,
+    HoldReason,
+    clear_hold,
     is_waiting,
-    tell_missing_custodians,
-    waiting,
-    waits_no_more,
+    list_waiting,
+    record_hold,
+    tell_holds,
 )
+from node.settlement.kind_evidence import collect_evidence
 from node.settlement.notes import Told
-from node.settlement.settled_parts import has_settled_otherwise
+from node.settlement.records import InstructionRecord, find_instruction, load_funds
 from node.settlement.span import Span, begun, span_of, take_word
 from node.store.set_aside import WorkItem
 from node.store.store import each
@@ -65,28 +67,10 @@ _EARLIER = """
 """
 _SAID = "SELECT DISTINCT submission FROM said WHERE source = ? AND fault IS NULL"
 """Once, however often its sender has repeated it: the parts of a fund are added up."""
-_INSTRUCTED = """
-    SELECT account, instruction, standing FROM instruction
-    WHERE institution = ? AND trade = ? ORDER BY account, number
-"""
-_WAITED = """
-    SELECT instruction, taken_back = ?2, outcome FROM instruction JOIN outcome
-    ON outcome.trade = instruction.trade AND kind = 'result'
-    AND outcome.position = CASE taken_back WHEN ?2 THEN latest ELSE instruction.position END
-    WHERE +institution = ?1 AND (reference = ?2 OR taken_back = ?2)
-    AND standing IN ('instructed', 'cancelling')
-    ORDER BY outcome.rowid DESC LIMIT 1
-"""
 _HELD = """
     SELECT DISTINCT trade FROM instruction WHERE institution = ? AND standing = 'incomplete' ORDER BY trade
 """
 _LEAVE = "UPDATE instruction SET standing = ? WHERE reference = ?"
-_RESTATE = """
-    UPDATE instruction SET standing = ?, rowid = (SELECT MAX(rowid) + 1 FROM instruction) WHERE reference = ?
-"""
-"""The new rowid tells the index of trades that something has changed without an entry of the ledger."""
-_TYPED = "UPDATE instruction SET instruction = ? WHERE reference = ?"
-_STANDING = "SELECT standing FROM instruction WHERE reference = ?"
 _LATEST = "SELECT COALESCE(MAX(latest), -1) FROM instruction WHERE institution = ? AND trade = ?"
 _FINAL_SINCE = """
     SELECT DISTINCT trade FROM outcome JOIN decided USING (position)
@@ -103,6 +87,7 @@ class Instructing:
     def __init__(self, register: Register, deliveries: Deliveries) -> None:
         self._register = register
         self._deliveries = deliveries
+        self._dispatcher = Dispatcher(deliveries, self._find_evidence)
         self._said = set[str]()
         self._looked_among: Served | None = None  # for whoever takes what has waited
         self._evidence: tuple[str, dict[str, KindEvidence]] = ("", {})  # of the last result, by its id
@@ -135,16 +120,17 @@ class Instructing:
 
     def retry(self, connection: sqlite3.Connection, item: WorkItem) -> None:
         """Instruct what is due now for the trade of an item that was set aside."""
-        self._looked_among = None  # it may have failed when a custodian's file was added
         lei, trade, fund = item.key.split("/", 2)
-        if attempt_instruction(connection, self._deliveries, (lei, trade, fund), lambda: None):
+        if is_waiting(connection, fund):  # the item of one message, by its reference
+            self._release(connection, fund)
+        elif attempt_instruction(connection, self._deliveries, (lei, trade, fund), lambda: None):
             self.go_on(connection, lei, trade)
 
     def _go_on_with_trade(self, connection: sqlite3.Connection, lei: str, trade: str, span: Span) -> None:
         told = _told(connection, trade)
         if told is None or lei not in (told.broker, told.investor):
             return
-        before = _instructed(connection, lei, trade)
+        before = load_funds(connection, lei, trade)
         if not before and not _was_agreed_within(connection, trade, span):
             return
         [(latest,)] = each(connection, _LATEST, lei, trade)
@@ -166,41 +152,65 @@ class Instructing:
         told: Result,
         key: str,
         due: SettlementInstruction | None,
-        known: Sequence[Instructed],
+        records: Sequence[InstructionRecord],
     ) -> None:
-        """Write down and send the next message for one fund. known: its instructions so far."""
+        """Write down and send the next messages for one fund. records: its instructions so far."""
+        known = [one.instructed for one in records]
+        for earlier in records[:-1]:
+            if earlier.standing is Standing.INSTRUCTED:  # it was replaced, and is live after all
+                self._issue(connection, told, key, taking_back(earlier.instruction), earlier)
+        last = records[-1] if records else None
+        if last is not None and self._was_replaced_elsewhere(connection, last):
+            known[-1] = replace(known[-1], is_repairable=False)
         agreed = completed(connection, due, known, self._register.now.time_zone) if due else None
-        instruction = next_instruction(agreed, known)
-        if known and _is_held_for_its_kind(told, known[-1]):
-            self._review_hold(connection, told, known[-1], is_due=bool(agreed) and not instruction)
-        if instruction is not None:
-            _write_down(connection, told, key, instruction)
-            if not _is_held(told, instruction):
-                self._send(connection, told, instruction)
-        elif has_settled_otherwise(agreed, known):
-            connection.execute(_LEAVE, (Standing.KEPT.value, known[-1].instruction.reference))
+        if (instruction := next_instruction(agreed, known)) is not None:
+            self._issue(connection, told, key, instruction, last)
+        elif last is not None and _has_settled_otherwise(agreed, last.instructed):
+            connection.execute(_LEAVE, (Standing.KEPT.value, last.instruction.reference))
+        elif last is not None and last.hold is not None and last.hold.doubt is not None:
+            self._review_kind(connection, told, last)
+
+    def _was_replaced_elsewhere(self, connection: sqlite3.Connection, last: InstructionRecord) -> bool:
+        """Return whether to keep in step with an earlier release, which cancels no rejected instruction.
+
+        This node sends nothing then: it is not the institution's sender, or it reads the past anew.
+        """
+        return last.is_rejected_at_earlier_release and (
+            self._deliveries.is_restoring() or not self._deliveries.speaks_here(connection, last.institution)
+        )
+
+    def _issue(
+        self,
+        connection: sqlite3.Connection,
+        told: Result,
+        key: str,
+        message: SettlementInstruction,
+        before: InstructionRecord | None,
+    ) -> None:
+        """Write a message down, and send it if that is this SP's part. before: what it cancels or follows."""
+        _write_down(connection, told, key, message)
+        if message.function is Function.CANCEL and before is not None and before.hold is not None:
+            self._dispatcher.withdraw(connection, before)
+        elif not _is_held(told, message) and self._deliveries.speaks_here(
+            connection, message.owner.lei or ""
+        ):
+            self._dispatcher.send(connection, told, message)
 
     def complete(self, connection: sqlite3.Connection, lei: str) -> None:
         """Send what was held back, if an institution's book has now what was missing."""
         for (trade,) in each(connection, _HELD, lei):
             self.go_on(connection, lei, trade)
 
-    def _review_hold(
-        self, connection: sqlite3.Connection, told: Result, held: Instructed, *, is_due: bool
-    ) -> None:
-        """Send an instruction that was held for its kind, under the same reference, or hold it again.
-
-        is_due: whether it is still what the sides agree on; else its hold just ends.
-        """
-        instruction, lei = held.instruction, held.instruction.owner.lei or ""
-        was_held_here = clear_hold(connection, instruction.reference)
-        if not is_due or not (was_held_here or self._deliveries.speaks_here(connection, lei)):
+    def _review_kind(self, connection: sqlite3.Connection, told: Result, held: InstructionRecord) -> None:
+        """Send an instruction that was held for its kind, under the same reference, or hold it again."""
+        reference = held.instruction.reference
+        if held.progress.state is not State.HELD:
             return
-        if is_left_to_people(connection, held, self._register.now.time_zone):
-            record_hold(connection, instruction.reference, KindDoubt.OVERDUE)
-            return
-        connection.execute(_RESTATE, (Standing.INSTRUCTED.value, instruction.reference))
-        self._send_from_here(connection, told, instruction)
+        if is_left_to_people(connection, held.instructed, self._register.now.time_zone):
+            overdue = Hold(HoldReason.KIND_IN_DOUBT, (KindDoubt.OVERDUE.value,))
+            record_hold(connection, held.institution, reference, overdue)
+        elif self._dispatcher.send(connection, told, held.instruction):
+            clear_hold(connection, reference)
 
     def _said_before(self, connection: sqlite3.Connection, result: Result) -> list[Submission]:
         """What earlier results of the trade and its halves rested on, in order, as far as still there."""
@@ -254,102 +264,34 @@ class Instructing:
     def _party(self, lei: str) -> Party:
         return Party(lei=lei, bic=self._register.now.by_lei[lei].bic)
 
-    def _send(self, connection: sqlite3.Connection, told: Result, instruction: SettlementInstruction) -> None:
-        """Send an instruction where that is this SP's part."""
-        if self._deliveries.speaks_here(connection, instruction.owner.lei or ""):
-            self._send_from_here(connection, told, instruction)
-
-    def _send_from_here(
-        self, connection: sqlite3.Connection, told: Result, instruction: SettlementInstruction
-    ) -> None:
-        lei = instruction.owner.lei or ""
-        is_told = self._hand_over(connection, told, instruction)
-        if not is_told and not self._deliveries.is_restoring():  # what went out before is not sent again
-            have_wait(connection, lei, instruction.reference)
-
-    def _hand_over(
-        self, connection: sqlite3.Connection, told: Result, instruction: SettlementInstruction
-    ) -> bool:
-        """Queue a message for the custodians that it is for, or hold it; False if it has to wait.
-
-        It waits for a custodian's file, and a cancellation for its instruction.
-        """
-        found = self._deliveries.holders(connection, instruction)
-        if not found or (instruction.cancels is not None and is_waiting(connection, instruction.cancels)):
-            return False
-        if instruction.function is Function.CANCEL:
-            instruction = _as_it_was_sent(instruction)
-        else:
-            kind = self._quantity_type(connection, told, instruction, found)
-            if isinstance(kind, KindDoubt):
-                self._hold(connection, told, instruction, kind)
-                return True
-            instruction = replace(instruction, quantity_type=kind)
-            if kind is QuantityType.FACE_AMOUNT or instruction.has_interest:  # plain shares need no record
-                connection.execute(_TYPED, (canonical_bytes(instruction).decode(), instruction.reference))
-        for client in found:
-            self._deliveries.queue_instruction(connection, client, told, instruction)
-        return True
-
-    def _quantity_type(
-        self,
-        connection: sqlite3.Connection,
-        told: Result,
-        instruction: SettlementInstruction,
-        custodians: Sequence[Client],
-    ) -> QuantityType | KindDoubt:
-        """Decide by the trade's messages and the custodians' lists."""
+    def _find_evidence(self, connection: sqlite3.Connection, told: Result, lei: str) -> KindEvidence:
+        """Find what a trade's messages tell one side of the kind of security."""
         if self._evidence[0] != told.id:
             resting = (*told.block.sources, *(one for fund in told.funds for one in fund.sources))
             sources = self._sources_before(connection, told) | dict.fromkeys(one.raw for one in resting)
             served, network = self._deliveries.served, self._register.now
             self._evidence = told.id, collect_evidence(connection, served, network, told, sources)
-        listed = (one.settings.securities.quantity_type(instruction.terms.instrument) for one in custodians)
-        evidence = self._evidence[1][instruction.owner.lei or ""]
-        return decide_quantity_type(instruction, evidence, {one for one in listed if one is not None})
-
-    def _hold(
-        self,
-        connection: sqlite3.Connection,
-        told: Result,
-        instruction: SettlementInstruction,
-        doubt: KindDoubt,
-    ) -> None:
-        """Hold an instruction. One that was taken back while it waited for a custodian's file just ends."""
-        reference = instruction.reference
-        if each(connection, _STANDING, reference) == [(Standing.CANCELLING.value,)]:
-            connection.execute(_RESTATE, (Standing.CANCELLED.value, reference))
-            self.go_on(connection, instruction.owner.lei or "", told.trade)
-        else:
-            record_hold(connection, reference, doubt)
-            connection.execute(_RESTATE, (Standing.INCOMPLETE.value, reference))
+        return self._evidence[1][lei]
 
     def look_for_custodians(self, connection: sqlite3.Connection, sp: str) -> None:
-        """Send what has waited for a custodian's file or list; raise alarms for the rest. sp: this one."""
-        known, served = self._deliveries.instructing(), self._deliveries.served
-        for lei, trade, _ in held_trades(connection) if served is not self._looked_among else ():
-            self.go_on(connection, lei, trade)
-        for reference, lei in waiting(connection) if served is not self._looked_among else ():
-            if lei in known:
-                self._send_waiting(connection, lei, reference)
+        """Try held messages again if clients' files have changed; raise alarms for the rest. sp: this one."""
+        served = self._deliveries.served
+        for reference, _, _ in list_waiting(connection) if served is not self._looked_among else ():
+            self._release(connection, reference)
         self._looked_among = served
-        tell_missing_custodians(connection, sp, self._register.now, known)
-        tell_holds(connection, self._register.now)
+        tell_holds(connection, sp, self._register.now, self._deliveries.instructing())
 
-    def _send_waiting(self, connection: sqlite3.Connection, lei: str, reference: str) -> None:
-        """Send a message that has waited for a custodian's file, unless it is not wanted any more."""
-        found = next(_still_wanted(connection, lei, reference), None)
-        if found is None:
-            waits_no_more(connection, reference)
-            return
-        told, instruction = found
-
-        def send() -> None:
-            if self._hand_over(connection, told, instruction):
-                waits_no_more(connection, reference)
-
-        # An item of its own: it is written down already, and the fund's next message waits behind it.
-        attempt_instruction(connection, self._deliveries, (lei, told.trade, reference), send)
+    def _release(self, connection: sqlite3.Connection, reference: str) -> None:
+        """Send a held message, unless it is not wanted any more."""
+        if not is_waiting(connection, reference):
+            return  # with another one of its trade
+        record = find_instruction(connection, reference)
+        if record is None:
+            clear_hold(connection, reference)
+        elif record.hold is not None and record.hold.doubt is not None:
+            self.go_on(connection, record.institution, record.trade)
+        else:
+            self._dispatcher.release(connection, record, reference)
 
 
 def _write_down(
@@ -378,16 +320,6 @@ def _write_down(
     )
 
 
-def _still_wanted(
-    connection: sqlite3.Connection, lei: str, reference: str
-) -> Iterator[tuple[Result, SettlementInstruction]]:
-    """A message to a custodian that has waited, with the result from which it follows."""
-    for text, is_back, outcome in each(connection, _WAITED, lei, reference):
-        instruction, result = SettlementInstruction.model_validate_json(text), OUTCOME.validate_json(outcome)
-        assert isinstance(result, Result), "as asked for"
-        yield result, taking_back(instruction) if is_back else instruction
-
-
 def keep_instruction(connection: sqlite3.Connection, lei: str, told: Told) -> bool:
     """Keep an instruction that another SP has written down; whether it was not known."""
     one = told.instruction
@@ -403,18 +335,10 @@ def _is_held(told: Result, instruction: SettlementInstruction) -> bool:
     return is_new and is_known_to_all(told.contract) and bool(lacking(instruction))
 
 
-def _is_held_for_its_kind(told: Result, last: Instructed) -> bool:
-    return last.standing is Standing.INCOMPLETE and not _is_held(told, last.instruction)
-
-
-def _as_it_was_sent(cancellation: SettlementInstruction) -> SettlementInstruction:
-    """Give a cancellation the quantity type of its instruction, where this node has not recorded that.
-
-    Releases that recorded none sent a face amount exactly where there was accrued interest.
-    """
-    if cancellation.quantity_type is None and cancellation.has_interest:
-        return replace(cancellation, quantity_type=QuantityType.FACE_AMOUNT)
-    return cancellation
+def _has_settled_otherwise(due: SettlementInstruction | None, last: Instructed) -> bool:
+    """Whether a fund has settled by an instruction that no longer fits."""
+    as_live = replace(last, standing=Standing.INSTRUCTED)
+    return last.standing is Standing.SETTLED and next_instruction(due, [as_live]) is not None
 
 
 def _movement(role: Role, side: Side) -> Movement:
@@ -459,11 +383,3 @@ def _submissions(connection: sqlite3.Connection, result: Result) -> tuple[Submis
             return None
         found += (SUBMISSION.validate_json(text) for (text,) in rows)
     return tuple(found)
-
-
-def _instructed(connection: sqlite3.Connection, lei: str, trade: str) -> dict[str, list[Instructed]]:
-    found: dict[str, list[Instructed]] = {}
-    for account, text, standing in each(connection, _INSTRUCTED, lei, trade):
-        instruction = SettlementInstruction.model_validate_json(text)
-        found.setdefault(account, []).append(Instructed(instruction, Standing(standing)))
-    return found

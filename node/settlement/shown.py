@@ -1,35 +1,38 @@
 """How the funds of a trade settle, as one of its sides sees it."""
 
 import sqlite3
-from dataclasses import dataclass, replace
+from collections.abc import Iterator
+from dataclasses import dataclass
 from decimal import Decimal
 
 from canonical.amounts import Money
-from canonical.settlement.answer import CustodianAnswer, Stage
-from canonical.settlement.instruction import SettlementInstruction
+from canonical.settlement.answer import Stage
+from canonical.settlement.lifecycle import State, delivered
 from canonical.settlement.next_step import Standing
 from canonical.settlement.quantity_type import DOUBTS, KindDoubt
-from canonical.settlement.reason_words import LACKING, in_words
+from canonical.settlement.reason_words import LACKING, discrepancy_in_words, in_words
+from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import Turn, lacking, who_acts
-from node.settlement.answers import answers_about
-from node.settlement.kind_holds import doubt_about
-from node.settlement.missing_custodians import waiting
-from node.settlement.settled_parts import settled_quantity
+from node.settlement.holds import Hold, HoldReason
+from node.settlement.records import DELIVERED, InstructionRecord, load_funds
 from node.store.store import each
 
-_LAST = """
-    SELECT account, reference, instruction, standing, EXISTS (
-        SELECT 1 FROM instruction WHERE institution = ?1 AND trade = ?2 AND account = one.account
-        AND number < one.number AND standing IN ('settled', 'kept')
-    ) FROM instruction AS one
-    WHERE institution = ?1 AND trade = ?2 AND number = (
-        SELECT MAX(number) FROM instruction WHERE institution = ?1 AND trade = ?2 AND account = one.account
-    ) ORDER BY account
-"""
-_NO_FILE = (
-    "no custodian was told yet, as the service provider has no file of the one that holds the fund",
-    "サービスプロバイダーにこのファンドのカストディアンの設定がなく、まだ指図していません",
-)
+_IS_DELIVERED = f"SELECT {DELIVERED} FROM instruction WHERE reference = ?"  # noqa: S608 - a constant
+_HOLDS = {
+    HoldReason.NO_CUSTODIAN: (
+        "no custodian was told yet, as the service provider has no file of the one that holds the fund",
+        "サービスプロバイダーにこのファンドのカストディアンの設定がなく、まだ指図していません",
+    ),
+    HoldReason.UNWRITABLE: (
+        "it cannot be written in the custodian's format",
+        "カストディアンの電文形式で作成できません",
+    ),
+    HoldReason.DISMISSED: (
+        "the service provider will not send it: instruct the custodian by hand",
+        "サービスプロバイダーからは送信されません。カストディアンへ直接指図してください",
+    ),
+}
+_STUCK = (Standing.REFUSED, Standing.KEPT)
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,13 +41,15 @@ class Settling:
 
     lacks: the details without which it was not sent. settled: how much has, so far.
     turn: who must act on what the custodian said last. custodian: its BIC, where known.
-    is_second: the custodian settles the one before it after all, which it had cancelled.
+    is_second: an instruction that this one has replaced is live, or has settled, after all.
+    standing: `incomplete` until this node's link has delivered it. hold: why this node does not send it.
     doubt: why it was not sent, where the kind of security is in doubt.
     """
 
     account: str
     reference: str
     uti: str
+    state: State
     standing: Standing
     stage: Stage | None
     why: tuple[tuple[str, str], ...]
@@ -56,39 +61,83 @@ class Settling:
     custodian: str = ""
     is_second: bool = False
     doubt: KindDoubt | None = None
+    hold: Hold | None = None
+    discrepancies: tuple[Discrepancy, ...] = ()
+
+    @property
+    def is_stuck(self) -> bool:
+        """Whether somebody must act, or it will not settle as agreed."""
+        if self.state is State.HELD:
+            return self.is_second or self.hold is None or self.hold.reason is not HoldReason.DISMISSED
+        is_reported = self.standing is Standing.INSTRUCTED and self.turn is not Turn.NOBODY
+        is_wrong = self.is_second or bool(self.discrepancies) or self.state is State.REVERSED
+        return is_reported or is_wrong or self.standing in _STUCK
 
 
 def settling(connection: sqlite3.Connection, institution: str, trade: str) -> tuple[Settling, ...]:
     """How each fund of a trade settles; nothing for a side that instructs nobody."""
-    found = []
-    held_here = {reference for reference, _ in waiting(connection)}
-    for _, reference, text, standing, is_second in each(connection, _LAST, institution, trade):
-        told = SettlementInstruction.model_validate_json(text)
-        answers = answers_about(connection, institution, reference)
-        one = replace(_settling(told, Standing(standing), answers), is_second=bool(is_second))
-        if one.standing is Standing.INCOMPLETE and (doubt := doubt_about(connection, reference)):
-            (reason, reason_ja), (step, step_ja) = DOUBTS[doubt]
-            one = replace(one, doubt=doubt, lacks=(), why=((f"{reason}; {step}", f"{reason_ja}。{step_ja}"),))
-        found.append(replace(one, why=(*one.why, _NO_FILE)) if reference in held_here else one)
-    return tuple(found)
+    return tuple(settling_by_account(connection, institution, trade).values())
 
 
-def _settling(told: SettlementInstruction, standing: Standing, answers: list[CustodianAnswer]) -> Settling:
-    statuses = [status for answer in answers for status in answer.statuses]
-    last = statuses[-1] if statuses else None
-    lacks = lacking(told) if standing is Standing.INCOMPLETE else ()
-    why = tuple(in_words(one.code, one.text) for one in last.reasons) if last is not None else ()
+def settling_by_account(connection: sqlite3.Connection, institution: str, trade: str) -> dict[str, Settling]:
+    """The same by `account_key`."""
+    funds = load_funds(connection, institution, trade)
+    return {account: _settling(connection, records) for account, records in funds.items()}
+
+
+def _settling(connection: sqlite3.Connection, records: list[InstructionRecord]) -> Settling:
+    *earlier, last = records
+    told, progress, standing = last.instruction, last.progress, last.standing
+    if progress.state is State.WRITTEN:
+        [(is_delivered,)] = each(connection, _IS_DELIVERED, told.reference)
+        progress = delivered(progress) if is_delivered else progress
+        standing = Standing.INCOMPLETE if is_delivered == 0 else standing  # else another SP has sent it
+    is_held = progress.state is State.HELD
+    hold = last.hold if is_held else None
+    lacks = lacking(told) if last.standing is Standing.INCOMPLETE else ()
+    status = progress.status
     return Settling(
         account=told.account.code,
         reference=told.reference,
         uti=told.uti,
-        standing=standing,
-        stage=last.stage if last is not None else None,
-        why=(*why, *(LACKING[field] for field in lacks)),
+        state=progress.state,
+        standing=Standing.INCOMPLETE if is_held else standing,
+        stage=status.stage if status is not None else None,
+        why=(*_reasons(last), *(LACKING[field] for field in lacks), *_hold_in_words(hold)),
         quantity=told.quantity,
-        settled=settled_quantity(answers, told.quantity),
+        settled=progress.settled,
         net=told.net,
         lacks=lacks,
-        turn=who_acts(last) if last is not None else Turn.NOBODY,
+        turn=who_acts(status) if status is not None else Turn.NOBODY,
         custodian=(told.own.agent or "") if told.own is not None else "",
+        is_second=any(map(_is_live, earlier)),
+        doubt=hold.doubt if hold is not None else None,
+        hold=hold,
+        discrepancies=progress.discrepancies,
     )
+
+
+def _is_live(record: InstructionRecord) -> bool:
+    return record.standing not in (Standing.INCOMPLETE, Standing.REFUSED, Standing.CANCELLED) or (
+        record.progress.has_moved
+    )
+
+
+def _reasons(record: InstructionRecord) -> Iterator[tuple[str, str]]:
+    """Yield what the custodian has said that still counts, in English and Japanese."""
+    progress = record.progress
+    if progress.status is not None:
+        yield from (in_words(one.code, one.text) for one in progress.status.reasons)
+    yield from (discrepancy_in_words(*one) for one in progress.discrepancies)
+    for code in progress.unknown_codes:
+        yield f"the custodian reports the status {code}", f"カストディアンからの状況コード: {code}"
+
+
+def _hold_in_words(hold: Hold | None) -> Iterator[tuple[str, str]]:
+    if hold is not None and hold.doubt is not None:
+        (reason, reason_ja), (step, step_ja) = DOUBTS[hold.doubt]
+        yield f"{reason}; {step}", f"{reason_ja}。{step_ja}"
+    elif hold is not None:
+        details = f" ({', '.join(hold.details)})" if hold.details else ""
+        english, japanese = _HOLDS[hold.reason]
+        yield english + details, japanese + details

@@ -8,9 +8,8 @@ from typing import NamedTuple
 
 from canonical.contracts.matching.v1.records import half_key
 from canonical.result import TradeStatus
-from canonical.settlement.next_step import Standing
 from node.store.store import each
-from node.trade_index.settling import ASKED_FOR, TOLD_ALONE
+from node.trade_index.settling import ASKED_FOR, IS_EVENTFUL, TOLD_ALONE
 from node.trade_index.stored_trade import LAST_TOLD, among_instructed
 
 _AGREED = TradeStatus.MATCH_AGREED.value
@@ -21,9 +20,7 @@ _HALVES = f"""
 _HAS_MORE = f"""
     SELECT value ->> 0 FROM json_each(?) WHERE EXISTS (
         SELECT 1 FROM instruction WHERE trade = value ->> 0 AND institution IN (value ->> 1, value ->> 2)
-        AND (standing <> '{Standing.INSTRUCTED}' OR EXISTS (
-            SELECT 1 FROM custodian_answer AS answered
-            WHERE answered.institution = instruction.institution AND about = instruction.reference)))
+        AND {IS_EVENTFUL})
 """  # noqa: S608 - as above
 # How the record of a paired half begins whose trade is agreed. Within a text, quotes would be escaped.
 BEGINNING = re.compile(

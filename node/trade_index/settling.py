@@ -9,22 +9,24 @@ import sqlite3
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from canonical.settlement.answer import CustodianAnswer
 from canonical.settlement.next_step import Standing
-from canonical.settlement.would_fail import Turn, who_acts
+from node.settlement.holds import HOLD
+from node.settlement.records import DELIVERED
+from node.settlement.shown import settling_by_account
 
-_INSTRUCTED = """
-    SELECT account, CASE institution WHEN ?1 THEN 'broker' ELSE 'investor' END, standing, (
-        SELECT answer FROM custodian_answer AS said
-        WHERE said.institution = told.institution AND about = told.reference ORDER BY position DESC LIMIT 1)
-    FROM instruction AS told WHERE institution IN (?1, ?2) AND trade = ?3 ORDER BY number
-"""
+IS_EVENTFUL = f"""(standing <> '{Standing.INSTRUCTED}' OR {HOLD} IS NOT NULL OR EXISTS (
+    SELECT 1 FROM custodian_answer AS answered
+    WHERE answered.institution = instruction.institution AND about = instruction.reference))
+"""  # noqa: S608 - constants
+"""SQL for whether more has happened to a row of `instruction` than that it was sent."""
+_INSTRUCTED = f"""
+    SELECT account, institution, {IS_EVENTFUL}, {DELIVERED} IS 0
+    FROM instruction WHERE institution IN (?1, ?2) AND trade = ?3
+"""  # noqa: S608 - as above
 _AGREED = """
     SELECT outcome FROM outcome WHERE trade = ? AND status = 'MAGR' AND NOT instr(outcome, ?)
     ORDER BY position DESC LIMIT 1
 """
-_STUCK = (Standing.INCOMPLETE, Standing.REFUSED, Standing.KEPT)
-_MOVES = (Standing.SETTLED, Standing.KEPT)
 TOLD_ALONE = '"code":"TELL"'  # a difference that parts nobody; within a text, quotes would be escaped
 ASKED_FOR = '"requests":[{'  # a result that tells of some funds alone
 
@@ -42,14 +44,15 @@ Standings = Mapping[tuple[str, str], Told]
 
 def standings(store: sqlite3.Connection, said: Mapping[str, Any], trade: str) -> Standings:
     """How the last instruction of each fund and side stands, where the side has instructed one."""
-    rows = store.execute(_INSTRUCTED, (said["broker"], said["investor"], trade))
-    found: dict[tuple[str, str], Told] = {}
-    moved = set[tuple[str, str]]()  # by an instruction that another one has replaced
-    for account, role, standing, last in rows:
-        whose = (account, role)
-        if whose in found and found[whose].standing in _MOVES:
-            moved.add(whose)
-        found[whose] = Told(standing, whose in moved or _is_stuck(standing, last))
+    rows = store.execute(_INSTRUCTED, (said["broker"], said["investor"], trade)).fetchall()
+    roles = {said[role]: role for role in ("broker", "investor")}
+    found = {
+        (account, roles[lei]): Told(Standing.INCOMPLETE if is_queued else Standing.INSTRUCTED, is_stuck=False)
+        for account, lei, _, is_queued in rows
+    }
+    for lei in {lei for _, lei, is_eventful, _ in rows if is_eventful}:
+        for account, one in settling_by_account(store, lei, trade).items():
+            found[account, roles[lei]] = Told(one.standing, one.is_stuck)
     return found
 
 
@@ -67,10 +70,3 @@ def would_fail(store: sqlite3.Connection, trade: str, outcome: str | None, told:
 def moves_anyway(store: sqlite3.Connection, said: Mapping[str, Any], trade: str) -> bool:
     """Whether a custodian has not taken back what it was told of a trade that is cancelled."""
     return any(one.standing == Standing.KEPT for one in standings(store, said, trade).values())
-
-
-def _is_stuck(standing: str, answer: str | None) -> bool:
-    if standing != Standing.INSTRUCTED or answer is None:
-        return standing in _STUCK
-    statuses = CustodianAnswer.model_validate_json(answer).statuses
-    return bool(statuses) and who_acts(statuses[-1]) is not Turn.NOBODY

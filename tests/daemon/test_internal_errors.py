@@ -38,6 +38,7 @@ from node.overview.telling import today, why
 from node.recovery.restore import restore_store
 from node.replica import looking_ahead
 from node.settlement import answers
+from node.settlement.holds import list_waiting
 from node.store import internal_errors
 from node.store.set_aside import list_failed
 from node.trade_index.index import TradeIndex
@@ -330,7 +331,7 @@ async def test_an_instruction_that_cannot_be_written_is_sent_later_once(
         assert trade_of(scene.sp2, "MAGR") in errors(scene.sp2)[0]
         with seen(scene.sp2) as view:
             assert "custodian is undelivered" in why(view, INVESTOR, "A-1", NOW).delayed.en
-            assert [one.account for one in trace(view, "A-1").settling] == ["F2"], "F1 is not instructed"
+            assert [one.state for one in trace(view, "A-1").settling] == ["held", "delivered"]
         bug.is_fixed = True
         await resumed(scene, how, scene.sp2)
         await resumed(scene, how, scene.sp2)
@@ -356,6 +357,8 @@ async def test_a_dismissed_instruction_is_never_sent(scene: Scene, monkeypatch: 
         await scene.settled()
         assert len(instructions(scene)) == 1
         with seen(scene.sp2) as view:
+            assert list_waiting(view.connection) == []
+            assert "by hand" in trace(view, "A-1").settling[0].why[0]
             assert trace(view, "A-1").set_aside[0].startswith("dismissed")
             assert why(view, INVESTOR, "A-1", NOW).delayed is None
         await scene.sp1.arrives("broker", broker_cancellation("X-1", "B-1"))
@@ -370,7 +373,7 @@ async def test_a_dismissed_instruction_is_never_sent(scene: Scene, monkeypatch: 
 
 async def test_a_custodians_answer_that_fails_counts_later(scene: Scene, monkeypatch: pytest.MonkeyPatch):
     with_custodian(scene)
-    bug = Bug(monkeypatch, answers, "standing_by")
+    bug = Bug(monkeypatch, answers, "_keep_answer")
     async with running(scene):
         await traded(scene, 1)
         first = found(r"SEME//(\w+)", instructions(scene))[0]

@@ -55,14 +55,14 @@ async def scene(tmp_path: Path) -> AsyncIterator[Scene]:
         yield scene
 
 
-def confirmation(about: str, quantity: int, amount: int) -> bytes:
+def confirmation(about: str, quantity: int, amount: int, account: str = "F1") -> bytes:
     """A custodian says that an instruction has settled (MT545)."""
     lines = (
         "{1:F01ASMGJPJTAXXX0000000000}{2:O5451815261218CUSTJPJTAXXX00010000012612181815N}{4:",
         *(":16R:GENL", f":20C::SEME//S{about[1:]}", ":23G:NEWM"),
         *(":16R:LINK", f":20C::RELA//{about}", ":16S:LINK", ":16S:GENL"),
         *(":16R:TRADDET", ":98A::ESET//20261125", ":35B:ISIN JP3633400001", ":16S:TRADDET"),
-        *(":16R:FIAC", f":36B::ESTT//UNIT/{quantity},", ":97A::SAFE//1", ":16S:FIAC"),
+        *(":16R:FIAC", f":36B::ESTT//UNIT/{quantity},", f":97A::SAFE//{account}", ":16S:FIAC"),
         *(":16R:SETDET", ":22F::SETR//TRAD", ":16R:SETPRTY", ":95P::SELL//BRKAJPJT", ":16S:SETPRTY"),
         *(":16R:AMT", f":19A::ESTT//JPY{amount},", ":16S:AMT", ":16S:SETDET", "-}"),
     )
@@ -86,7 +86,7 @@ async def test_cash_tells_what_is_instructed_and_what_has_settled(scene: Scene):
             "F1": ["56972601", "56972601", "0"],
             "F2": ["28486300", "28486300", "0"],
         }
-        await scene.sp2.arrives("custodian", confirmation(told["F2"], 10_000, 28_486_300))
+        await scene.sp2.arrives("custodian", confirmation(told["F2"], 10_000, 28_486_300, "F2"))
         await scene.settled()
         assert await cash(seen) == {
             "F1": ["56972601", "56972601", "0"],

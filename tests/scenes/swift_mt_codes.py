@@ -12,8 +12,9 @@ from adapters.formats.swift_mt.layout import Sequence, layout
 CODES = {
     "22BUSE/code": "BUYI SELL",
     "22PAYM/code": "APMT FREE",
+    "22PARS/code": "PAIN PARC",
     "22TRTR/code": "TRAD BASK INDX LIST PROG EMTR PALL",
-    "23/subfunction": "CODU COPY DUPL",
+    "23/subfunction": "CODU COPY DUPL RECO",
     "25AFFM/code": "AFFI NAFI",
     "25CPRC/code": "CAND CANP DEND EXCH INTE PACK PARF REJT REPR",
     "25INMH/code": "MACH NMAT",
@@ -22,11 +23,15 @@ CODES = {
     "25SETT/code": "PEND PENF",
     "36ALLO/type": "UNIT FAMT AMOR",
     "36CONF/type": "UNIT FAMT AMOR",
+    "36ESTT/type": "UNIT FAMT AMOR",
+    "36PSTT/type": "UNIT FAMT AMOR",
+    "36RSTT/type": "UNIT FAMT AMOR",
     "36SETT/type": "UNIT FAMT AMOR",
     "90DEAL/type": "ACTU DISC PREM PRCT YIEL",
     "94TRAD/code": "EXCH OTCO VARI",
+    "header/type": "544 545 546 547",
 }
-FUNCTIONS = {"509": "CAST INST REST", "545": "NEWM RVSL", "": "NEWM CANC PREA"}
+FUNCTIONS = {"509": "CAST INST REST", "545": "NEWM CANC RVSL", "": "NEWM CANC PREA"}
 OF_ISO20022 = {
     "22SETR/code": ("setr.027.001.05", "SettlementTransactionType7Code"),
     "24NMAT/code": ("setr.044.001.04", "UnmatchedReason4Code"),

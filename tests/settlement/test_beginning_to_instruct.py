@@ -123,7 +123,7 @@ async def test_an_sp_that_comes_later_knows_what_custodians_know(scene: Scene):
         await scene.sp1.arrives("broker", broker_cancellation("B-2", "B-1"))
         await scene.settled()
         await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-2"))
-        assert found(r":20C::PREV//(\S+)", await custodians.told("sp2")) == [second]
+        assert found(r":20C::PREV//(\S+)", await custodians.told("sp2")) == [first, second]
         assert scene.sp3.rows(INSTRUCTED) == scene.sp2.rows(INSTRUCTED)
 
 

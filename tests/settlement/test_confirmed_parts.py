@@ -1,17 +1,20 @@
 """Each part that a custodian confirms counts once, however it numbers and repeats its confirmations."""
 
+from dataclasses import replace
 from decimal import Decimal
 
 import pytest
 from founding import INVESTOR
 from scene import Scene
 from test_custodian_answers import PART, read
+from test_instructions_written import instruction
 from test_settled_parts import F1
 from test_settled_parts import scene as scene  # noqa: PLC0414 - a fixture
 from test_settling_view import confirmation
 
 from canonical.settlement.answer import CustodianAnswer, SettledPart
-from node.settlement.settled_parts import settled_quantity
+from canonical.settlement.instruction import Movement
+from canonical.settlement.lifecycle import progress_of
 from node.settlement.shown import settling
 
 WHOLE = Decimal(20_000)
@@ -64,7 +67,8 @@ async def test_what_was_taken_back_can_settle_again_under_the_same_reference(sce
 def test_a_part_that_is_reported_again_under_another_reference_counts_once(
     said: list[CustodianAnswer], found: int
 ):
-    assert settled_quantity(said, WHOLE) == found
+    sent = replace(instruction(Movement.RECEIVE), quantity=WHOLE)
+    assert progress_of(sent, said, is_taken_back=False).settled == found
 
 
 def test_nothing_may_remain():

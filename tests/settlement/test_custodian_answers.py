@@ -75,7 +75,8 @@ def test_a_status_has_its_reasons(name: str, text: str):
 def test_a_status_of_the_custodians_own_does_not_hide_the_others():
     own = ":16R:STAT\n:25D::IPRC/CUST/WAIT\n:16S:STAT\n:16R:STAT"
     answer = read("mt", MT_UNMATCHED.replace(":16R:STAT", own, 1))
-    assert [status.stage for status in answer.statuses] == [Stage.UNMATCHED]
+    assert [status.stage for status in answer.statuses] == [Stage.PROCESSING, Stage.UNMATCHED]
+    assert answer.statuses[0].reasons[0].text == "IPRC/CUST/WAIT"
 
 
 def test_a_reason_by_a_code_of_the_custodians_own_is_told():

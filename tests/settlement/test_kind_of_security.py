@@ -92,6 +92,7 @@ async def test_a_held_instruction_leaves_once_the_list_is_right(
 
         await with_list(scene, face_amount=["JP3633400001"], units=["JP"])
         await until(lambda: not scene.sp2.alarms())
+        await scene.settled()
         [sent] = settled(scene.sp2)
         assert (sent.standing, sent.why, sent.reference) == ("instructed", (), held.reference)
         assert instructed(scene.sp2) == AS_BOND

@@ -32,6 +32,9 @@ TREES = {
     **{f"sese.024.002.{version:02}": "sese.024.002.12" for version in range(1, 13)},
     **{f"sese.025.001.{version:02}": "sese.025.001.13" for version in range(1, 14)},
     **{f"sese.025.002.{version:02}": "sese.025.002.11" for version in range(1, 12)},
+    # A reversal repeats the confirmation: see `_as_reversal`.
+    **{f"sese.026.001.{version:02}": "sese.025.001.13" for version in range(1, 13)},
+    **{f"sese.026.002.{version:02}": "sese.025.002.11" for version in range(1, 11)},
     **{f"sese.027.001.{version:02}": "sese.027.001.09" for version in range(1, 10)},
     "head.001.001.01": "head.001.001.02",
     "head.001.001.02": "head.001.001.02",
@@ -119,7 +122,19 @@ def tree(message: str) -> GroupElement:
     Raises KeyError where the message is none of `TREES`.
     """
     source = resources.files("adapters.formats.iso20022") / "trees" / f"{TREES[message]}.json"
-    return _Compiler(cast(_Table, json.loads(source.read_text(encoding="utf-8")))).root()
+    table = cast(_Table, json.loads(source.read_text(encoding="utf-8")))
+    return _Compiler(_as_reversal(table) if message.startswith("sese.026") else table).root()
+
+
+def _as_reversal(table: _Table) -> _Table:
+    """Turn the table of a sese.025 into that of a sese.026, which has another root and adds ConfRef."""
+    parts = table["parts"]
+    kind = parts["Document"].get("sequence", [])[0].split()[1]
+    first, *rest = parts[kind].get("sequence", [])
+    reference = parts[first.split()[1]].get("sequence", [])[0].split()[1]  # the type of AcctOwnrTxId
+    parts["Document"] = {"sequence": [f"SctiesSttlmTxRvslAdvc {kind} 1..1"]}
+    parts[kind] = {"sequence": [first, f"ConfRef {reference} 1..1", *rest]}
+    return table
 
 
 def group_of(member: GroupElement) -> ElementGroup:

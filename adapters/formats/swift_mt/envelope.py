@@ -40,13 +40,14 @@ class MessageBlocks:
 
     is_whole: the end of its text was there.
     refused_for: the network's code where it did not take the message, empty where it gave none; None where it
-    took the message, or said nothing.
+    took the message, or said nothing. has_receipt: the network has answered it, either way.
     """
 
     line: int
     blocks: dict[str, str] = field(default_factory=dict)
     is_whole: bool = True
     refused_for: str | None = None
+    has_receipt: bool = False
 
     @property
     def is_acknowledgement(self) -> bool:
@@ -57,13 +58,15 @@ class MessageBlocks:
 
 def messages_in(text: str) -> Iterator[MessageBlocks]:
     """The messages of a file, each with what the network said of it in front."""
-    refused_for: str | None = None
+    receipt: MessageBlocks | None = None
     for found in _all_in(text):
         if found.is_acknowledgement:
-            refused_for = _refused_for(found.blocks.get("4", ""))
-        else:
-            found.refused_for, refused_for = refused_for, None
-            yield found
+            receipt = found
+            continue
+        if receipt is not None:
+            found.refused_for, found.has_receipt = _refused_for(receipt.blocks.get("4", "")), True
+        receipt = None
+        yield found
 
 
 def _refused_for(said: str) -> str | None:

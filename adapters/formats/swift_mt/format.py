@@ -5,11 +5,12 @@ encode: messages as sent, in character set X, with "$" between them
 """
 
 import codecs
+import re
 from collections.abc import Sequence
 from functools import partial
 from itertools import chain, islice
 
-from adapters.format import Decoded, Fields
+from adapters.format import Decoded, Fields, NetworkReceipt
 from adapters.formats.swift_mt.continued import write_messages
 from adapters.formats.swift_mt.envelope import MessageBlocks, header_of, messages_in
 from adapters.formats.swift_mt.findings import MtFindings
@@ -23,6 +24,8 @@ BYTES_MAX = 10_000_000
 MESSAGES_MAX = 10_000
 DIVIDER = "$"
 PREFIX = "MT"
+_INSTRUCTIONS = ("540", "541", "542", "543")
+_OWN_REFERENCE = re.compile(r":20C::SEME//([!-~]{1,35})")
 
 
 class SwiftMt:
@@ -98,7 +101,14 @@ def _decoded(found: MessageBlocks) -> Decoded:
         found.line,
         tuple(notes.doubts),
         partial(_objections, kind, fields, notes),
+        _receipt(found) if found.has_receipt and kind in _INSTRUCTIONS else None,
     )
+
+
+def _receipt(found: MessageBlocks) -> NetworkReceipt | None:
+    """Read the reference from the raw text, as a message that the network refuses may be malformed."""
+    reference = _OWN_REFERENCE.search(found.blocks.get("4", ""))
+    return NetworkReceipt(reference[1], found.refused_for) if reference else None
 
 
 def _objections(kind: str, fields: Fields, notes: MtFindings) -> tuple[Problem, ...]:

@@ -140,6 +140,7 @@ _CONFIRMATION = """
         23! G
         98 ACE PREP
         22 F PARS
+        22 H PREC
         99 B SETT TOSE
         LINK!*
     TRADDET!

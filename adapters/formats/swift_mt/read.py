@@ -143,11 +143,28 @@ def _put(holder: _Open, found: _Field, notes: MtFindings) -> None:
         holder.fields[name] = part.copy()
     elif before == part:
         notes.object(where, "", Rule.STRUCTURE, "stands twice, and says the same: send it once")
+    elif name[:2] == "36" and _is_face_and_amortised(before, part):
+        _put_face_amount(holder, name, part, notes)
     elif part:
         second = " ".join(str(text) for component, text in part.items() if component != "option")
         notes.doubt(where, second, Rule.STRUCTURE, "stands twice with two values: send one of them")
     for finding in findings:
         notes.add(where, finding)
+
+
+def _is_face_and_amortised(one: Any, other: Fields) -> bool:
+    """Return whether two quantities are the pair that the standard allows: FAMT and AMOR."""
+    return isinstance(one, dict) and {str(one.get("type")), str(other.get("type"))} == {"FAMT", "AMOR"}
+
+
+def _put_face_amount(holder: _Open, name: str, part: Fields, notes: MtFindings) -> None:
+    """Keep the face amount of such a pair. The two differ by a factor, which no mapping can read."""
+    before: Any = holder.fields[name]
+    face, amortised = (part, before) if part["type"] == "FAMT" else (before, part)
+    holder.fields[name] = face.copy()
+    if amortised.get("quantity") != face.get("quantity"):
+        advice = "the amortised value is not the face amount: securities with a factor are not handled"
+        notes.doubt(holder.place + name, str(amortised.get("quantity", "")), Rule.UNSUPPORTED, advice)
 
 
 def _put_around(open_sequences: list[_Open], piece: str, notes: MtFindings) -> None:

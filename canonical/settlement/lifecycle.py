@@ -1,0 +1,254 @@
+"""The state machine of a settlement instruction: `TRANSITIONS` is its table.
+
+A state is never stored. `progress_of` replays all answers about an instruction, so answers that an earlier
+release has stored count in the same way as new ones.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from decimal import Decimal
+from types import MappingProxyType
+from typing import Final
+
+from canonical.base import Term
+from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Stage
+from canonical.settlement.instruction import SettlementInstruction
+from canonical.settlement.markers import Marker, has_marker, marker_of, marker_texts, unmarked
+from canonical.settlement.reconciliation import Discrepancy, Tally
+
+
+class State(Term):
+    """The states of an instruction."""
+
+    HELD = "held"
+    WRITTEN = "written"
+    DELIVERED = "delivered"
+    REFUSED_BY_NETWORK = "refused_by_network"
+    ACCEPTED = "accepted"
+    REJECTED = "rejected"
+    MATCHED = "matched"
+    PENDING = "pending"
+    PARTLY_SETTLED = "partly_settled"
+    SETTLED = "settled"
+    REVERSED = "reversed"
+    CANCELLATION_REQUESTED = "cancellation_requested"
+    CANCELLED = "cancelled"
+
+
+class Event(Term):
+    """What can happen to an instruction."""
+
+    RELEASED = "released"
+    DELIVERED = "delivered"
+    NAK = "nak"
+    ACCEPTED = "accepted"
+    REJECTED = "rejected"
+    UNMATCHED = "unmatched"
+    MATCHED = "matched"
+    PENDING = "pending"
+    PART_CONFIRMED = "part_confirmed"
+    ALL_CONFIRMED = "all_confirmed"
+    PART_REVERSED = "part_reversed"
+    ALL_REVERSED = "all_reversed"
+    CANCELLATION_SENT = "cancellation_sent"
+    CANCELLED = "cancelled"
+
+
+_UNANSWERED: Final = (State.WRITTEN, State.DELIVERED, State.REFUSED_BY_NETWORK)
+_UNSETTLED: Final = (
+    *_UNANSWERED,
+    State.ACCEPTED,
+    State.REJECTED,
+    State.MATCHED,
+    State.PENDING,
+    State.REVERSED,
+)
+_OPEN: Final = (*_UNSETTLED, State.PARTLY_SETTLED)
+
+TRANSITIONS: Final[Mapping[Event, tuple[tuple[State, ...], State]]] = MappingProxyType(
+    {
+        Event.RELEASED: ((State.HELD,), State.WRITTEN),
+        Event.DELIVERED: ((State.WRITTEN, State.REFUSED_BY_NETWORK), State.DELIVERED),
+        Event.NAK: ((State.WRITTEN, State.DELIVERED), State.REFUSED_BY_NETWORK),
+        Event.ACCEPTED: ((*_UNANSWERED, State.REJECTED), State.ACCEPTED),
+        Event.REJECTED: (_UNSETTLED, State.REJECTED),
+        Event.UNMATCHED: (_UNSETTLED, State.ACCEPTED),
+        Event.MATCHED: (_UNSETTLED, State.MATCHED),
+        Event.PENDING: (_UNSETTLED, State.PENDING),
+        Event.PART_CONFIRMED: (_OPEN, State.PARTLY_SETTLED),
+        Event.ALL_CONFIRMED: ((*_OPEN, State.CANCELLED), State.SETTLED),
+        Event.PART_REVERSED: ((State.SETTLED,), State.PARTLY_SETTLED),
+        Event.ALL_REVERSED: ((State.PARTLY_SETTLED, State.SETTLED), State.REVERSED),
+        Event.CANCELLATION_SENT: ((State.HELD, *_OPEN), State.CANCELLATION_REQUESTED),
+        Event.CANCELLED: ((*_OPEN, State.CANCELLATION_REQUESTED), State.CANCELLED),
+    }
+)
+"""For each event, the states in which it counts and the state that follows. In others it changes nothing."""
+
+_EVENTS: Final[Mapping[Stage, Event]] = MappingProxyType(
+    {
+        Stage.ACCEPTED: Event.ACCEPTED,
+        Stage.PROCESSING: Event.ACCEPTED,
+        Stage.CANCEL_ASKED: Event.ACCEPTED,
+        Stage.CHANGE_ASKED: Event.ACCEPTED,
+        Stage.REFUSED: Event.REJECTED,
+        Stage.MATCHED: Event.MATCHED,
+        Stage.UNMATCHED: Event.UNMATCHED,
+        Stage.PENDING: Event.PENDING,
+        Stage.FAILING: Event.PENDING,
+        Stage.CANCELLED: Event.CANCELLED,
+    }
+)
+_NOT_FOUND: Final = "NRGN"  # the reason of a rejected cancellation: there is no such instruction
+_SHOWN: Final = (None, Marker.NAK, Marker.PRECONFIRMED)
+
+
+@dataclass(frozen=True, slots=True)
+class Progress:
+    """How far an instruction has come.
+
+    settled: the quantity. status: the custodian's last one that counts. unknown_codes: those sent since.
+    is_cancellation_refused: the custodian or the network has refused the request to cancel it.
+    """
+
+    state: State
+    settled: Decimal = Decimal(0)
+    status: CustodianStatus | None = None
+    unknown_codes: tuple[str, ...] = ()
+    discrepancies: tuple[Discrepancy, ...] = ()
+    is_cancellation_refused: bool = False
+
+    @property
+    def is_dead(self) -> bool:
+        """Whether nothing more can settle by it. A rejected instruction can still be repaired."""
+        return self.state in (State.CANCELLED, State.REFUSED_BY_NETWORK)
+
+    @property
+    def has_moved(self) -> bool:
+        """Whether the custodian has moved securities or cash by it, rightly or not."""
+        return self.settled > 0 or bool(self.discrepancies)
+
+
+def next_state(state: State, event: Event) -> State:
+    """Look up a transition."""
+    sources, target = TRANSITIONS[event]
+    return target if state in sources else state
+
+
+def progress_of(
+    instruction: SettlementInstruction, answers: Sequence[CustodianAnswer], *, is_taken_back: bool
+) -> Progress:
+    """Replay the answers about an instruction and its cancellation, the latest last.
+
+    is_taken_back: whether its cancellation was requested.
+    """
+    replay = _Replay(instruction)
+    for answer in answers:
+        replay.take(answer)
+    state = replay.state
+    if is_taken_back and state is State.REFUSED_BY_NETWORK:
+        state = next_state(state, Event.CANCELLED)
+    elif is_taken_back and not replay.is_cancellation_refused:
+        state = next_state(state, Event.CANCELLATION_SENT)
+    return Progress(
+        state=state,
+        settled=max(replay.tally.balance, Decimal(0)),
+        status=replay.status,
+        unknown_codes=tuple(replay.unknown_codes),
+        discrepancies=replay.tally.discrepancies,
+        is_cancellation_refused=is_taken_back and replay.is_cancellation_refused,
+    )
+
+
+class _Replay:
+    """Turns answers into events, and applies them."""
+
+    def __init__(self, instruction: SettlementInstruction) -> None:
+        self._instruction = instruction
+        self._has_arrived = False  # a NAK is then about another copy of the message
+        self._is_cancelled = False
+        self._seen = set[tuple[str, CustodianStatus]]()
+        self.tally = Tally(instruction)
+        self.state = State.WRITTEN
+        self.status: CustodianStatus | None = None
+        self.unknown_codes = dict[str, None]()
+        self.is_cancellation_refused = False
+
+    def take(self, answer: CustodianAnswer) -> None:
+        """Apply one answer."""
+        is_own = answer.about == self._instruction.reference
+        for status in self._new_statuses(answer):
+            before = self.state
+            event = self._event(status) if is_own else self._event_of_cancellation(status)
+            self.state = next_state(before, event) if event is not None else before
+            is_over = before in (State.SETTLED, State.CANCELLED)
+            if marker_of(status) in _SHOWN and not is_over and not self._is_stale(event, status):
+                self.status, self.unknown_codes = status, {}
+        self.unknown_codes |= dict.fromkeys(marker_texts(answer, Marker.UNKNOWN))
+        if answer.settled is not None or (is_own and has_marker(answer, Marker.UNKNOWN)):
+            self._has_arrived = True
+            self.state = next_state(self.state, Event.DELIVERED)
+        if answer.settled is not None and self.tally.add(answer, answer.settled):
+            self.state = next_state(self.state, self._event_of_balance(is_reversal=answer.takes_back))
+            self.status, self.unknown_codes = None, {}
+        if self._is_cancelled:  # also if a reversal comes after the cancellation
+            self.state = next_state(self.state, Event.CANCELLED)
+
+    def _new_statuses(self, answer: CustodianAnswer) -> Iterator[CustodianStatus]:
+        """Yield an answer's statuses, but for those that a duplicate repeats and for a NAK of a copy."""
+        is_duplicate = has_marker(answer, Marker.DUPLICATE)
+        is_own = answer.about == self._instruction.reference
+        for status in map(unmarked, answer.statuses):
+            is_repeated = is_duplicate and (answer.about, status) in self._seen
+            self._seen.add((answer.about, status))
+            if not is_repeated and not (is_own and self._has_arrived and marker_of(status) == Marker.NAK):
+                yield status
+
+    def _event(self, status: CustodianStatus) -> Event | None:
+        """Classify a status of the instruction itself."""
+        marker = marker_of(status)
+        if marker == Marker.NAK:
+            return Event.NAK
+        self._has_arrived = True
+        if marker == Marker.ACK:
+            self.status = None if self.state is State.REFUSED_BY_NETWORK else self.status
+            return Event.DELIVERED
+        if marker not in _SHOWN:
+            return None
+        if status.stage in (Stage.CANCELLED, Stage.CANCEL_REFUSED, Stage.CANCEL_PENDING):
+            return self._event_of_cancellation(status)
+        return _EVENTS[status.stage]
+
+    def _event_of_cancellation(self, status: CustodianStatus) -> Event | None:
+        """Classify a status of the request to cancel it."""
+        if marker_of(status) not in _SHOWN:
+            return None
+        is_refusal = status.stage in (Stage.REFUSED, Stage.CANCEL_REFUSED)
+        is_gone = self.state is State.REJECTED and any(one.code == _NOT_FOUND for one in status.reasons)
+        if status.stage is Stage.CANCELLED or (is_refusal and is_gone):
+            self._is_cancelled = True
+            return Event.CANCELLED
+        self.is_cancellation_refused |= is_refusal
+        event = _EVENTS.get(status.stage)
+        return event if event in (Event.UNMATCHED, Event.MATCHED, Event.PENDING) else None
+
+    def _is_stale(self, event: Event | None, status: CustodianStatus) -> bool:
+        """Return whether a status was overtaken by a later one. The other side's requests never are."""
+        if event is not Event.ACCEPTED and event is not Event.REJECTED:
+            return False
+        is_request = status.stage in (Stage.CANCEL_ASKED, Stage.CHANGE_ASKED)
+        return not is_request and self.state is not TRANSITIONS[event][1]
+
+    def _event_of_balance(self, *, is_reversal: bool) -> Event:
+        if self.tally.balance >= self._instruction.quantity:
+            return Event.ALL_CONFIRMED
+        if self.tally.balance <= 0:
+            return Event.ALL_REVERSED
+        return Event.PART_REVERSED if is_reversal else Event.PART_CONFIRMED
+
+
+def delivered(progress: Progress) -> Progress:
+    """Apply the link's delivery, which precedes every answer."""
+    if progress.state is not State.WRITTEN:
+        return progress
+    return replace(progress, state=next_state(progress.state, Event.DELIVERED))

@@ -1,0 +1,77 @@
+"""Markers: facts about a custodian's answer that `CustodianAnswer` has no field for.
+
+Answers travel on the ledger to nodes of earlier releases, which reject unknown fields and words. A marker is
+therefore a `Reason` with a code of ours, and a text that those nodes show. It stands under a stage from which
+they conclude that the instruction is still live, so they cancel it before they send another.
+"""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Final
+
+from canonical.base import Term
+from canonical.settlement.answer import (
+    REASONS_MAX,
+    STATUSES_MAX,
+    CustodianAnswer,
+    CustodianStatus,
+    Reason,
+    Stage,
+)
+
+_PREFIX: Final = "YKJO/"
+
+
+class Marker(Term):
+    """The codes of the markers."""
+
+    REJECTED = "YKJO/REJECTED"  # under `failing`: earlier releases take `refused` for dead
+    ACK = "YKJO/ACK"
+    NAK = "YKJO/NAK"
+    PRECONFIRMED = "YKJO/PRECONFIRMED"
+    UNKNOWN = "YKJO/UNKNOWN"  # its text is the status code as it came
+    DUPLICATE = "YKJO/DUPLICATE"
+    PART_REMAINS = "YKJO/PART_REMAINS"
+    DIFFERS = "YKJO/DIFFERS"
+
+
+def marked_status(stage: Stage, marker: Marker, text: str) -> CustodianStatus:
+    """Build a status that carries one marker."""
+    return CustodianStatus(stage=stage, reasons=(Reason(code=marker.value, text=text),))
+
+
+def with_status(answer: CustodianAnswer, status: CustodianStatus) -> CustodianAnswer:
+    """Add a status in front of an answer's own, as the last one is shown."""
+    return replace(answer, statuses=(status, *answer.statuses[1 - STATUSES_MAX :]))
+
+
+def as_repairable(status: CustodianStatus) -> CustodianStatus:
+    """Rewrite the rejection of an instruction so that no release takes it for final."""
+    if status.stage is not Stage.REFUSED:
+        return status
+    if marker_of(status) is not None:
+        return replace(status, stage=Stage.FAILING)
+    marker = Reason(code=Marker.REJECTED.value, text="the custodian has rejected the instruction")
+    return CustodianStatus(stage=Stage.FAILING, reasons=(*status.reasons[: REASONS_MAX - 1], marker))
+
+
+def marker_of(status: CustodianStatus) -> str | None:
+    """Return the code of a status's marker; None if it has none."""
+    return next((one.code for one in status.reasons if one.code.startswith(_PREFIX)), None)
+
+
+def marker_texts(answer: CustodianAnswer, marker: Marker) -> Iterator[str]:
+    """Yield the texts of an answer's markers of one kind."""
+    return (one.text for status in answer.statuses for one in status.reasons if one.code == marker)
+
+
+def has_marker(answer: CustodianAnswer, marker: Marker) -> bool:
+    """Return whether an answer carries a marker."""
+    return any(marker_of(status) == marker for status in answer.statuses)
+
+
+def unmarked(status: CustodianStatus) -> CustodianStatus:
+    """Return a marked rejection as its custodian sent it, and any other status unchanged."""
+    if marker_of(status) != Marker.REJECTED:
+        return status
+    return CustodianStatus(stage=Stage.REFUSED, reasons=status.reasons[:-1])

@@ -1,0 +1,223 @@
+"""Compares a custodian's confirmations with their instruction, and counts what has settled.
+
+Quantity and amount are on the ledger, and every node compares them in `Tally`. The node that receives a
+confirmation compares its other fields, and adds what differs as markers.
+"""
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from datetime import date
+from decimal import Decimal
+from fractions import Fraction
+from typing import Final, NamedTuple
+
+from canonical.amounts import Money, plain, total
+from canonical.base import Canonical
+from canonical.currencies import MINOR_UNITS
+from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason, SettledPart, Stage
+from canonical.settlement.instruction import Movement, QuantityType, SettlementInstruction
+from canonical.settlement.markers import Marker, has_marker, marker_texts, with_status
+
+_DIFFERENCE: Final = re.compile(r"(\w+): confirmed (.*), instructed (.*)", re.DOTALL)
+_VALUE_CHARACTERS_MAX: Final = 100
+
+
+class ConfirmedDetails(Canonical):
+    """What a confirmation repeats of its instruction. A field that it leaves out is not compared.
+
+    price: of one unit. percent: the price in percent. is_debit: the account's owner pays.
+    """
+
+    isin: str | None = None
+    japan_code: str | None = None
+    movement: Movement | None = None
+    is_free: bool | None = None
+    quantity_type: QuantityType | None = None
+    price: Decimal | None = None
+    percent: Decimal | None = None
+    trade_date: date | None = None
+    settlement_date: date | None = None
+    account: str | None = None
+    cash_account: str | None = None
+    is_debit: bool | None = None
+
+
+class Discrepancy(NamedTuple):
+    """A field in which a confirmation differs from its instruction."""
+
+    field: str
+    confirmed: str
+    instructed: str
+
+
+def with_discrepancies(
+    answer: CustodianAnswer, details: ConfirmedDetails, instruction: SettlementInstruction
+) -> CustodianAnswer:
+    """Mark a confirmation with the details in which it differs from its instruction."""
+    reasons = tuple(
+        Reason(code=Marker.DIFFERS.value, text=f"{name}: confirmed {_text(ours)}, instructed {_text(theirs)}")
+        for name, ours, theirs in _pairs(details, instruction)
+        if ours is not None and theirs is not None and ours != theirs
+    )
+    return with_status(answer, CustodianStatus(stage=Stage.FAILING, reasons=reasons)) if reasons else answer
+
+
+def _pairs(
+    details: ConfirmedDetails, instruction: SettlementInstruction
+) -> Iterator[tuple[str, object, object]]:
+    """Yield each field's name, its confirmed value and its instructed value."""
+    terms, own = instruction.terms, instruction.own
+    yield "security", details.isin, terms.instrument.isin
+    if details.isin is None or terms.instrument.isin is None:
+        yield "security", details.japan_code, terms.instrument.japan_code
+    yield "direction", details.movement, instruction.movement
+    yield "payment", "free" if details.is_free else None, "against payment"
+    yield "quantity_type", details.quantity_type, instruction.quantity_type
+    if instruction.price is not None:
+        for confirmed, scale in ((details.price, 0), (details.percent, 2)):
+            price = instruction.price.value.scaleb(scale)
+            if confirmed is not None and not _is_rounded(confirmed, price):
+                yield "price", confirmed, price
+    yield "trade_date", details.trade_date, terms.trade_date
+    yield "settlement_date", details.settlement_date, terms.settlement_date
+    yield "account", details.account, instruction.own_account
+    yield "cash_account", details.cash_account, own.cash_account if own is not None else None
+    if details.is_debit is not None and details.movement in (None, instruction.movement):
+        pays = (instruction.movement is Movement.RECEIVE) is (instruction.net.amount >= 0)
+        yield "cash_direction", "debit" if details.is_debit else "credit", "debit" if pays else "credit"
+
+
+def _is_rounded(confirmed: Decimal, price: Decimal) -> bool:
+    """Return whether a confirmed price is the instructed one, or that cut to two or more decimals."""
+    decimals = len(f"{confirmed:f}".partition(".")[2])
+    apart = abs(Fraction(confirmed) - Fraction(price))
+    return not apart or (decimals > 1 and apart < Fraction(1, 10**decimals))
+
+
+def _text(value: object) -> str:
+    return (plain(value) if isinstance(value, Decimal) else str(value))[:_VALUE_CHARACTERS_MAX]
+
+
+class _Entry(NamedTuple):
+    """A confirmation or a reversal that is no repetition. One with discrepancies does not count."""
+
+    answer: CustodianAnswer
+    part: SettledPart
+    discrepancies: tuple[Discrepancy, ...]
+
+
+@dataclass(slots=True)
+class Tally:
+    """Adds up the confirmations and reversals of one instruction, in any order and repeated.
+
+    balance: the quantity confirmed less that reversed; below zero while a reversal is ahead.
+    """
+
+    instruction: SettlementInstruction
+    balance: Decimal = Decimal(0)
+    _open: list[_Entry] = field(default_factory=list)  # not offset by their opposite
+    _offset: list[_Entry] = field(default_factory=list)
+
+    @property
+    def discrepancies(self) -> tuple[Discrepancy, ...]:
+        """The differences of all confirmations that are not reversed."""
+        return tuple(dict.fromkeys(one for entry in self._open for one in entry.discrepancies))
+
+    def add(self, answer: CustodianAnswer, part: SettledPart) -> bool:
+        """Take a confirmation or a reversal; return whether it has changed the balance."""
+        if self._is_repeated(answer, part):
+            return False
+        opposite = self._find_opposite(answer, part)
+        if opposite is not None:
+            self._open.remove(opposite)
+            self._offset += (opposite, _Entry(answer, part, ()))
+            found = opposite.discrepancies
+        else:
+            found = (*self._faults(answer, part), *self._compare(answer, part))
+            self._open.append(_Entry(answer, part, found))
+        if not found:
+            self.balance = total((self.balance, -part.quantity if answer.takes_back else part.quantity))
+        return not found
+
+    def _is_repeated(self, answer: CustodianAnswer, part: SettledPart) -> bool:
+        """Return whether a message repeats an earlier one, under whatever reference."""
+        alike = [one.answer for one in self._open if _is_alike(one, answer, part)]
+        was_said = bool(alike) or any(_is_alike(one, answer, part) for one in self._offset)
+        if has_marker(answer, Marker.DUPLICATE):
+            return was_said
+        if answer.takes_back:
+            return was_said and self._find_opposite(answer, part) is None
+        return bool(alike) and (
+            part.remains is not None
+            or total((self.balance, part.quantity)) > self.instruction.quantity
+            or any(one.reference == answer.reference or has_marker(one, Marker.DUPLICATE) for one in alike)
+        )
+
+    def _find_opposite(self, answer: CustodianAnswer, part: SettledPart) -> _Entry | None:
+        """Find the confirmation that a reversal takes back, or the reverse; one that differs first."""
+        faults = self._faults(answer, part)
+        found = [
+            one
+            for one in self._open
+            if one.answer.takes_back is not answer.takes_back
+            and one.part.quantity == part.quantity
+            and (None in (one.part.amount, part.amount) or one.part.amount == part.amount)
+        ]
+        same = [one for one in found if self._faults(one.answer, one.part) == faults]
+        others = found if answer.takes_back and not faults else []
+        return max(same or others, key=lambda one: bool(one.discrepancies), default=None)
+
+    def _faults(self, answer: CustodianAnswer, part: SettledPart) -> tuple[Discrepancy, ...]:
+        """Return the discrepancies other than of quantity and amount. Settling late is none."""
+        due = self.instruction.terms.settlement_date
+        if part.settled_on is None or part.settled_on >= due:
+            return _marked(answer)
+        return (*_marked(answer), Discrepancy("settlement_date", str(part.settled_on), str(due)))
+
+    def _compare(self, answer: CustodianAnswer, part: SettledPart) -> Iterator[Discrepancy]:
+        """Compare quantity and amount."""
+        whole, net = self.instruction.quantity, self.instruction.net
+        after = part.quantity if answer.takes_back else total((self.balance, part.quantity))
+        rest = part.remains or Decimal(0)
+        if after > whole or total((part.quantity, rest)) > whole:
+            yield Discrepancy("quantity", plain(max(after, total((part.quantity, rest)))), plain(whole))
+        elif after == whole and not answer.takes_back and self._is_open_ended(answer):
+            yield Discrepancy("quantity", f"{plain(after)}+", plain(whole))
+        if part.amount is not None and not self._is_share(part.amount, min(part.quantity, whole)):
+            share = "" if part.quantity >= whole else f" ({plain(part.quantity)}/{plain(whole)})"
+            yield Discrepancy("amount", _money(part.amount), _money(net) + share)
+
+    def _is_open_ended(self, answer: CustodianAnswer) -> bool:
+        """Return whether this and all counted confirmations say that a part remains."""
+        counted = (one.answer for one in self._open if not one.discrepancies and not one.answer.takes_back)
+        return all(has_marker(one, Marker.PART_REMAINS) for one in (answer, *counted))
+
+    def _is_share(self, amount: Money, quantity: Decimal) -> bool:
+        """Return whether an amount is a quantity's share of the net amount.
+
+        Parts are rounded and the last one takes the remainder, so each part may add one minor unit.
+        """
+        whole, net = self.instruction.quantity, self.instruction.net
+        share = Fraction(abs(net.amount)) * Fraction(quantity) / Fraction(whole)
+        parts = len(self._open) + 1 if quantity < whole else 0
+        slack = Fraction(parts, 10 ** MINOR_UNITS[net.currency])
+        return amount.currency == net.currency and abs(Fraction(abs(amount.amount)) - share) <= slack
+
+
+def _is_alike(entry: _Entry, answer: CustodianAnswer, part: SettledPart) -> bool:
+    """Return whether two messages say the same, whatever their references."""
+    other = entry.answer
+    if (other.takes_back, entry.part, _marked(other)) != (answer.takes_back, part, _marked(answer)):
+        return False
+    is_same_part = has_marker(other, Marker.PART_REMAINS) is has_marker(answer, Marker.PART_REMAINS)
+    return is_same_part or (other.reference == answer.reference and not other.statuses)
+
+
+def _marked(answer: CustodianAnswer) -> tuple[Discrepancy, ...]:
+    found = (_DIFFERENCE.fullmatch(text) for text in marker_texts(answer, Marker.DIFFERS))
+    return tuple(Discrepancy(*one.groups()) for one in found if one is not None)
+
+
+def _money(money: Money) -> str:
+    return f"{plain(abs(money.amount))} {money.currency}"

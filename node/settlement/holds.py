@@ -1,0 +1,171 @@
+"""Messages to custodians that this node should have sent and holds, each with its reason.
+
+A hold is local: the institution's other SPs take the message for sent. So only the holder releases it, and it
+tells them on the ledger if it withdraws it instead (`withdraw`). Holds are rows of `setting`, which judges
+cannot write: the writer alone decides about them, and a reload cannot cross with a judge's work.
+"""
+
+import sqlite3
+from collections.abc import Collection
+from typing import Final, NamedTuple
+
+from canonical.base import Term
+from canonical.encoding import canonical_bytes
+from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason, Stage
+from canonical.settlement.identifiers import cancellation_reference
+from canonical.settlement.quantity_type import KindDoubt
+from node.network.network_file import Network
+from node.publishing.outbox import queue_custodian
+from node.settlement.notes import Answered
+from node.settlement.span import span_of
+from node.store.alarms import tell_alarms
+from node.store.instruction_changes import touch_instructions
+from node.store.set_aside import WorkItem, WorkKind
+from node.store.store import each, keep_setting
+
+_FILE_ALARM: Final = "custodian missing/"
+_KIND_ALARM: Final = "kind of security/"
+_WAITS: Final = "waits for a custodian/"  # its value is the institution
+_REASON: Final = "hold reason/"  # none for a missing file, as earlier releases have stored it
+
+
+class HoldReason(Term):
+    """Why a message is held."""
+
+    NO_CUSTODIAN = "no_custodian"  # no client's file here names the fund
+    KIND_IN_DOUBT = "kind_in_doubt"
+    UNWRITABLE = "unwritable"  # writing it, or reading it back, has failed
+    DISMISSED = "dismissed"  # the operator has given it up: people instruct by hand
+
+
+class Hold(NamedTuple):
+    """A hold. details: the doubt about the kind, or the settlement details that cannot be written."""
+
+    reason: HoldReason
+    details: tuple[str, ...] = ()
+
+    @property
+    def doubt(self) -> KindDoubt | None:
+        """What is in doubt about the kind of security."""
+        return KindDoubt(self.details[0]) if self.reason is HoldReason.KIND_IN_DOUBT else None
+
+
+HOLD: Final = f"""COALESCE(
+    (SELECT value FROM setting WHERE name = '{_REASON}' || instruction.reference),
+    (SELECT '{HoldReason.NO_CUSTODIAN}' FROM setting WHERE name = '{_WAITS}' || instruction.reference),
+    (SELECT '{HoldReason.UNWRITABLE}' FROM unwritten
+        WHERE id >= instruction.reference AND id < instruction.reference || '.')
+)"""  # noqa: S608 - constants
+"""SQL for the hold of a row of `instruction`, for `parse_hold`. Earlier releases have filled `unwritten`."""
+
+_WAITING = f"""
+    SELECT substr(waits.name, ?1), waits.value, COALESCE((
+        SELECT value FROM setting WHERE name = '{_REASON}' || substr(waits.name, ?1)
+    ), '{HoldReason.NO_CUSTODIAN}') FROM setting AS waits WHERE waits.name GLOB ?2 ORDER BY waits.rowid
+"""  # noqa: S608 - constants
+_ACCOUNT = """
+    SELECT substr(account, instr(account, ':') + 1) FROM instruction WHERE reference = ?1 OR taken_back = ?1
+"""
+_SPEAKING = "SELECT institution FROM spoke JOIN instructing USING (institution) WHERE sp = ?"
+_FORGET = "DELETE FROM setting WHERE name = ?"
+
+
+def parse_hold(text: str) -> Hold:
+    """Parse a stored hold."""
+    reason, *details = text.split()
+    return Hold(HoldReason(reason), tuple(details))
+
+
+def record_hold(connection: sqlite3.Connection, lei: str, reference: str, hold: Hold) -> None:
+    """Hold a message. It waits for its release unless it is dismissed or overdue."""
+    if hold.reason is HoldReason.DISMISSED or hold.doubt is KindDoubt.OVERDUE:
+        connection.execute(_FORGET, (f"{_WAITS}{reference}",))
+    else:
+        keep_setting(connection, f"{_WAITS}{reference}", lei)
+    keep_setting(connection, f"{_REASON}{reference}", " ".join((hold.reason.value, *hold.details)))
+    touch_instructions(connection, (reference,))
+
+
+def clear_hold(connection: sqlite3.Connection, reference: str) -> None:
+    """End a hold: the message was sent, or is not wanted any more."""
+    for prefix in (_WAITS, _REASON):
+        connection.execute(_FORGET, (f"{prefix}{reference}",))
+    touch_instructions(connection, (reference,))
+
+
+def withdraw(connection: sqlite3.Connection, lei: str, reference: str) -> None:
+    """Tell all SPs of the institution that an instruction which never left is cancelled."""
+    cancellation = cancellation_reference(reference)
+    status = CustodianStatus(stage=Stage.CANCELLED, reasons=(Reason(text="it was never sent"),))
+    answer = CustodianAnswer(reference=f"W{cancellation[1:]}", about=cancellation, statuses=(status,))
+    queue_custodian(connection, lei, canonical_bytes(Answered(answer=answer)))
+    for name in (reference, cancellation):
+        clear_hold(connection, name)
+
+
+def stop_waiting(connection: sqlite3.Connection, item: WorkItem) -> None:
+    """Never release the message of an item that an operator has dismissed."""
+    reference = item.key.rpartition("/")[2]
+    if item.kind is WorkKind.INSTRUCTION and is_waiting(connection, reference):
+        record_hold(connection, item.institution, reference, Hold(HoldReason.DISMISSED))
+
+
+def is_waiting(connection: sqlite3.Connection, reference: str) -> bool:
+    """Return whether the message with this reference waits for its release."""
+    return bool(each(connection, "SELECT 1 FROM setting WHERE name = ?", f"{_WAITS}{reference}"))
+
+
+def list_waiting(connection: sqlite3.Connection) -> list[tuple[str, str, Hold]]:
+    """List reference, institution and hold of the messages that wait for their release, in order."""
+    rows = each(connection, _WAITING, len(_WAITS) + 1, f"{_WAITS}*")
+    return [(reference, lei, parse_hold(text)) for reference, lei, text in rows]
+
+
+def tell_holds(connection: sqlite3.Connection, sp: str, network: Network, known: Collection[str]) -> None:
+    """Raise alarms for the holds that an operator can end. known: the institutions with a custodian here."""
+    waiting = list_waiting(connection)
+    unfiled = dict[str, set[str]]()
+    for reference, lei, hold in waiting:
+        if hold.reason is HoldReason.NO_CUSTODIAN:
+            unfiled.setdefault(lei, set()).update(code for (code,) in each(connection, _ACCOUNT, reference))
+    _tell_missing_custodians(connection, sp, network, known, unfiled)
+    unlisted = {lei for _, lei, hold in waiting if hold.doubt not in (None, KindDoubt.PRICE)}
+    found = {
+        f"{_KIND_ALARM}{lei}": (
+            f"Instructions of {network.by_lei[lei].name} are held: it is in doubt whether their quantity is a"
+            " face amount or units. `yakujo today` lists the trades. Ask the institution, correct"
+            " [securities] in its custodian's file, and run `yakujo reload`: then they leave"
+        )
+        for lei in sorted(unlisted & network.by_lei.keys())
+    }
+    tell_alarms(connection, _KIND_ALARM, found)
+
+
+def _tell_missing_custodians(
+    connection: sqlite3.Connection,
+    sp: str,
+    network: Network,
+    known: Collection[str],
+    unfiled: dict[str, set[str]],
+) -> None:
+    """Raise an alarm for each institution that lacks a custodian here. unfiled: its funds that wait."""
+    speaking = {
+        lei
+        for (lei,) in each(connection, _SPEAKING, sp)
+        if lei in network.served_by(sp) and (span := span_of(connection, lei)) and span.until is None
+    }
+    found = {
+        f"{_FILE_ALARM}{lei}": (
+            f"{network.by_lei[lei].name} instructs its custodian through this node, which has no file of it:"
+            " the instructions wait here. Add the file, as the institution's other service provider has it,"
+            " and run `yakujo reload`: then they leave"
+        )
+        for lei in sorted((speaking | unfiled.keys()).difference(known))
+    }
+    for lei in sorted(unfiled.keys() & set(known)):
+        found[f"{_FILE_ALARM}{lei}"] = (
+            f"{network.by_lei[lei].name} has agreed trades that nobody is told to settle: no custodian's file"
+            f" here names {', '.join(sorted(unfiled[lei]))} under `funds`. The instructions wait here."
+            " Add it to the file of the custodian that holds it, and run `yakujo reload`: then they leave"
+        )
+    tell_alarms(connection, _FILE_ALARM, found)
