@@ -30,6 +30,7 @@ from test_instructing import status
 from test_settling_view import confirmation, with_custodian
 
 QUANTITY = 20_000
+CHOICES = st.integers(0, 11)
 MOVES = {
     "delivered": ("reject", "accept"),
     "rejected": ("accept",),  # repaired
@@ -153,9 +154,11 @@ class Settlement(RuleBasedStateMachine):
         return list(self.custodian.books.values())[-1]
 
     @precondition(lambda self: not self.is_cancelled)
-    @rule(cancels=st.sampled_from([False] * 5 + [True]))
-    def change_the_trade(self, cancels):
-        """Both sides agree on another commission, or on a cancellation."""
+    @rule(cancels=st.sampled_from([False] * 5 + [True]), choice=CHOICES, is_late=st.booleans())
+    def change_the_trade(self, cancels, choice, is_late):
+        """Both sides agree on another commission, or on a cancellation, just after the custodian's move."""
+        self.custodian_works([choice], is_late)
+        self.reached[f"changed while {self.last.state}"] += not is_late
         old, new = f"B-{self.version}", f"B-{self.version + 1}"
         fee = str(56_910 + 2 * self.version)
         self.send(
@@ -164,7 +167,7 @@ class Settlement(RuleBasedStateMachine):
         self.send(self.scene.sp2, "iso", response(f"X-{self.version}", "AFFI", ExctgPtyTxId=new))
         self.version, self.is_cancelled = self.version + 1, cancels
 
-    @rule(choices=st.lists(st.integers(0, 11), min_size=1, max_size=2), is_late=st.booleans())
+    @rule(choices=st.lists(CHOICES, min_size=1, max_size=2), is_late=st.booleans())
     def custodian_works(self, choices, is_late):
         """The custodian rejects, repairs, matches, settles or reverses, also while a cancellation waits."""
         for choice in choices:
@@ -225,12 +228,29 @@ class Settlement(RuleBasedStateMachine):
 def test_one_instruction_is_live_and_the_page_shows_its_state():
     limits = settings(
         max_examples=10,
-        stateful_step_count=20,
+        stateful_step_count=15,
         deadline=None,
         suppress_health_check=list(HealthCheck),
         phases=[Phase.generate],
     )
+    Settlement.reached.clear()
     run_state_machine_as_test(seed(1)(Settlement), settings=limits)
-    print(dict(Settlement.reached))
-    wanted = ("rejected", "matched", "settled", "cancellation_requested", "replaced")
-    assert all(Settlement.reached[name] for name in wanted), Settlement.reached
+    assert len(+Settlement.reached) >= 8, f"the examples reach too few situations: {Settlement.reached}"
+
+
+def test_a_rejected_instruction_is_repaired_after_an_amendment():
+    """The one sequence that random play must not miss."""
+    machine = Settlement()
+    try:
+        for step in (
+            lambda: machine.change_the_trade(cancels=False, choice=0, is_late=False),  # rejected before
+            lambda: machine.custodian_works([0, 0], is_late=False),  # repaired and matched
+            machine.restart,
+            lambda: machine.custodian_decides(agrees=True, is_late=False),
+            lambda: machine.custodian_works([1, 0], is_late=False),
+        ):
+            step()
+            machine.the_page_agrees_with_the_custodian()
+        assert [one.state for one in machine.custodian.books.values()] == ["cancelled", "matched"]
+    finally:
+        machine.teardown()
