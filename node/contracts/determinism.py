@@ -17,7 +17,7 @@ from pathlib import Path
 
 from node.contracts.identity import PACKAGE, all_sources
 
-JUDGED = "ffbe437c77a64de6b7f5233294eee9ca64dd8aacd3b44b5fffc671960bcffdb2"
+JUDGED = "b3fd6e411a1447d11a402d870aa7c95d3d1f5df4b4cfca052f706c6cc784d633"
 """The digest of the pure layer's sources that the tests have judged: it changes with each of them."""
 
 # All that the pure layer may import beside itself: no clock, chance, socket, thread, file or environment.

@@ -72,7 +72,7 @@ class Search:
             checker = TradeChecker(self._network, broker, manager)
             try:
                 checker.play(script)
-                errors = [event for event in events if self._is_error(event)]
+                errors = [event for event in events if self._is_error(event, script)]
                 assert not errors, errors
             except BaseException:
                 for line in checker.transcript:
@@ -83,9 +83,11 @@ class Search:
                 self.close()
         self.reached.update(["examples", *checker.reached])
 
-    def _is_error(self, event):
-        """Every alarm is logged as an error. One is due: a bond that nobody marks or lists is held."""
-        is_held = event.get("about", "").startswith("kind of security/") and not self._network.lists_bonds
+    def _is_error(self, event, script):
+        """Every alarm is logged as an error. One is due: what may be a bond, and is not listed, is held."""
+        funds = (fund for step in script if not step.statement.is_bond for fund in step.statement.funds)
+        is_in_doubt = not self._network.lists_bonds or any(fund.accrued for fund in funds)
+        is_held = event.get("about", "").startswith("kind of security/") and is_in_doubt
         return event["log_level"] in ("error", "critical") and not is_held
 
     def close(self):

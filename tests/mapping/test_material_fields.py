@@ -341,3 +341,10 @@ def test_a_list_of_codes_too_long_for_a_problem_is_cut(tmp_path: Path):
     [problem] = fix("AK", "58=other|", rules=own_mapping(tmp_path, f'extends = "fix44/AK"\n{rule}')).problems
     assert (problem.field, problem.rule) == ("58", Rule.UNKNOWN_CODE)
     assert problem.text.startswith("not one of CODE0, ")
+
+
+def test_fees_without_a_net_amount_are_figures_in_fix_42():
+    name = "fix42/J"
+    body = f"35=J|70=J1|71=0|{TERMS}53=500|78=1|79=F1|80=500|76=BRKAJPJT|12=25|13=3|136=1|137=2|139=9|"
+    decoded = codec(name).decode(fix_bytes(body, FIX_VERSIONS["fix42"]))
+    assert "investor_calculation" in read(mapping(name), decoded, given_for(name)).kinds
