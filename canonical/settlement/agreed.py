@@ -28,7 +28,8 @@ class AgreedFund:
     """One fund's part. price: None where it has several. common: a reference that both sides know.
 
     sides: where each side's securities lie, by that side's own messages. place: the broker's, else the
-    investor's. statements: what each side states, also about the other.
+    investor's. statements: what each side states, also about the other. last_known: each side's details as
+    the other has stated them last, also in a message that it has corrected since.
     """
 
     account: FundAccount
@@ -44,6 +45,7 @@ class AgreedFund:
     sides: dict[Role, SettlementSide]
     common: str | None
     statements: dict[Role, Settlement] = field(default_factory=dict)
+    last_known: dict[Role, SettlementSide | None] = field(default_factory=dict)
 
     def details_for(self, role: Role) -> "InstructedDetails":
         """Return the settlement details for one side's instruction, before its book completes them."""
@@ -52,7 +54,7 @@ class AgreedFund:
         return InstructedDetails(
             place=ours.place,
             own=self.sides.get(role),
-            other=self.sides.get(other) or getattr(ours, other.value),
+            other=self.sides.get(other) or self.last_known.get(other),
             claim=CounterpartyClaim(place=theirs.place, side=getattr(theirs, role.value)),
         )
 
@@ -99,6 +101,10 @@ def _agreed(
         place=_first(one.place for one in statements.values()),
         sides={role: own for role in Role if (own := getattr(statements[role], role.value)) is not None},
         statements=statements,
+        last_known={
+            side: _first(getattr(one, side.value) for one in _details([*before, *resting], author, account))
+            for author, side in ((Role.BROKER, Role.INVESTOR), (Role.INVESTOR, Role.BROKER))
+        },
         common=_first(
             link.value
             for message in (*resting, *reversed(before))
@@ -202,7 +208,7 @@ def _statement(
     """Merge what one side states about how a fund settles.
 
     A correction that leaves out the firm's own details keeps them. One that leaves out the counterparty's
-    withdraws them.
+    no longer disputes them.
     """
     messages = [*before, *resting]
     replaced = {(one.kind, one.replaces) for one in messages if one.replaces not in (None, one.reference)}

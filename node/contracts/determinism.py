@@ -17,7 +17,7 @@ from pathlib import Path
 
 from node.contracts.identity import PACKAGE, all_sources
 
-JUDGED = "b3fd6e411a1447d11a402d870aa7c95d3d1f5df4b4cfca052f706c6cc784d633"
+JUDGED = "b86424f150c2d4323a752eb91dc65493c9fbb2baf271a52b1958b058cbe9d97d"
 """The digest of the pure layer's sources that the tests have judged: it changes with each of them."""
 
 # All that the pure layer may import beside itself: no clock, chance, socket, thread, file or environment.

@@ -153,7 +153,10 @@ async def test_both_sides_read_what_would_fail_and_who_corrects_it(tmp_path: Pat
         assert (wrong.acts, wrong.count, len(wrong.rows)) == (Acts.YOU, 1, 2)
         assert wrong.title.en == "Investor's agent: you have WRNGJPJT, Investor says CUSTJPJT."
         assert [(one.acts, one.title.en) for one in theirs.settlement] == [
-            (Acts.THEY, "Your agent: Broker has WRNGJPJT, you say CUSTJPJT. If yours is wrong, correct it."),
+            (
+                Acts.THEY,
+                "Your agent: Broker has WRNGJPJT, you say CUSTJPJT. Your custodian was not instructed.",
+            ),
             (Acts.THEY, "Broker's agent is missing, so your custodian was not instructed."),
         ]
         async with viewing(scene.sp2) as seen:
