@@ -97,6 +97,19 @@ async def test_a_claim_against_the_book_holds_the_instruction_until_it_is_correc
         assert told(scene.sp2, "custodian", WHERE) == ["CUSTJPJT", "1234567", "9000001", "JJSDJPJT"]
 
 
+async def test_other_figures_after_an_affirmation_change_no_instruction(scene: Scene):
+    async with running(scene):
+        await scene.settled()
+        await approve(scene)
+        await scene.sp1.arrives("broker", of_broker())
+        await scene.settled()
+        await scene.sp2.arrives("fix", affirmed("A1"))
+        await scene.settled()
+        await scene.sp2.arrives("fix", allocation(PRICE, "12=100|13=3|154=2000110"))
+        await scene.settled()
+        assert told(scene.sp2, "custodian", r"(?::23G:|:19A::SETT//)(\w+)") == ["NEWM", "JPY2000000"]
+
+
 async def test_a_claim_is_never_used_by_a_firm_that_states_nothing(scene: Scene):
     async with running(scene):
         await agree(scene, of_broker(party(2, "CUSTJPJT", "1234567")))
