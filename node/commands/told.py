@@ -44,7 +44,7 @@ def submit_all_and_tell(
 ) -> NoReturn:
     """The same of what a list says, which may be several acts: then it is told of all of them together."""
     if len(acts) == 1:
-        submit_and_tell(settings, acts[0], wait_seconds, as_json=as_json, document=document)
+        _warn(settings, acts[0])
     found = together(submit_acts(settings, acts, wait_seconds, document))
     if as_json:
         print_json(found)

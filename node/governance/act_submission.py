@@ -298,7 +298,8 @@ def together(parts: Sequence[Submitted]) -> SubmittedList:
     """What became of a list, from what became of its parts."""
     last = parts[-1]
     return SubmittedList(
-        act=f"a list in {len(parts)} parts",
+        act=f"a list in {len(parts)} parts" if len(parts) > 1 else last.act,
+        proposal=None if len(parts) > 1 else last.proposal,
         position=last.position,
         in_effect=all(one.in_effect for one in parts),
         voted=last.voted,
@@ -310,6 +311,8 @@ def together(parts: Sequence[Submitted]) -> SubmittedList:
 
 def summary(found: SubmittedList) -> str:
     """The same for people."""
+    if len(found.parts) == 1:
+        return sentence(found.parts[0])
     if lost := [one for one in found.parts if one.fault]:
         return "\n".join(map(sentence, lost))
     parts = f"the list has {len(found.parts)} parts"
