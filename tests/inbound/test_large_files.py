@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from memory_ledger import MemoryLedger
 from messages import block, file
-from mortal import CrashError, Moment, kept_alive
+from mortal import Moment, kept_alive
 from scene import Node, Scene, digest, first_answers, in_folder, running, until
 
 from adapters import sections
@@ -47,7 +47,7 @@ async def hand_over(node: Node, raw: bytes, origin: str = "big.csv:1") -> bool:
         try:
             assert node.link.refusals is not None
             return await node.link.refusals.taken_in_sections(large(raw, origin))
-        except (CrashError, StoreError):
+        except StoreError:
             await asyncio.sleep(0.005)
 
 

@@ -13,8 +13,8 @@ from scene import PATIENCE_SECONDS, Node, Scene, until
 from node.store.store import Job, Result, Store, StoreError
 
 
-class CrashError(Exception):
-    """The end that the test wants."""
+class CrashError(StoreError):
+    """A simulated death. It is a `StoreError`, because a node survives every other exception."""
 
 
 class Moment(StrEnum):
@@ -107,7 +107,7 @@ async def hand_over(node: Node, name: str, raw: bytes, origin: str) -> None:
             await until(lambda: node.link.receive is not None)
             try:
                 await node.arrives(name, raw, origin)
-            except (CrashError, StoreError):
+            except StoreError:
                 await asyncio.sleep(0.005)
             else:
                 return

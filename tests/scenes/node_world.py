@@ -119,7 +119,7 @@ async def _was_taken(node: Node, name: str, sent: Sent) -> bool:
         return False
     try:
         await node.arrives(name, sent.raw, sent.origin)
-    except (CrashError, StoreError):
+    except StoreError:
         return False
     return True
 
