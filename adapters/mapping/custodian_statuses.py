@@ -5,6 +5,7 @@ from typing import Any
 
 from canonical.settlement.answer import Stage
 from canonical.settlement.markers import Marker
+from canonical.settlement.reason_words import REASONS
 
 _OF_INSTRUCTION: Mapping[str, Stage] = {
     "AckdAccptd": Stage.ACCEPTED,
@@ -70,9 +71,15 @@ def of_mt548(found: Any, _: object) -> list[dict[str, Any]]:
 
 
 def _mt_reason(sequence: dict[str, Any]) -> dict[str, str]:
-    code = next((field.get("code") for name, field in sequence.items() if name.startswith("24")), None)
+    field: dict[str, Any] = next((one for name, one in sequence.items() if name.startswith("24")), {})
+    code = _own_reason(field.get("code"), field["issuer"]) if field.get("issuer") else field.get("code")
     texts = {"code": code, "text": sequence.get("70REAS", {}).get("text")}
     return {name: text for name, text in texts.items() if isinstance(text, str)}
+
+
+def _own_reason(code: Any, issuer: Any) -> Any:
+    """Return a proprietary reason code, with its issuer if it could be taken for one of the standard's."""
+    return f"{str(issuer or '')[:30]}/{code}" if isinstance(code, str) and code in REASONS else code
 
 
 def unknown_status(code: str) -> dict[str, Any]:
@@ -121,4 +128,4 @@ def _code(choice: Any) -> Any:
     if not isinstance(choice, dict):
         return choice
     own = choice.get("Prtry")
-    return own.get("Id") if isinstance(own, dict) else choice.get("Cd")
+    return _own_reason(own.get("Id"), own.get("Issr")) if isinstance(own, dict) else choice.get("Cd")

@@ -100,6 +100,7 @@ _EVENTS: Final[Mapping[Stage, Event]] = MappingProxyType(
     }
 )
 _NOT_FOUND: Final = "NRGN"  # the reason of a rejected cancellation: there is no such instruction
+_LIVE: Final = (Event.ACCEPTED, Event.UNMATCHED, Event.MATCHED, Event.PENDING)
 _SHOWN: Final = (None, Marker.NAK, Marker.PRECONFIRMED)
 
 
@@ -167,6 +168,7 @@ class _Replay:
         self._instruction = instruction
         self._has_arrived = False  # a NAK is then about another copy of the message
         self._is_cancelled = False
+        self._was_not_found = False  # it counts as cancelled only until the custodian reports it as live
         self._seen = set[tuple[str, CustodianStatus]]()
         self.tally = Tally(instruction)
         self.state = State.WRITTEN
@@ -180,6 +182,9 @@ class _Replay:
         for status in self._new_statuses(answer):
             before = self.state
             event = self._event(status) if is_own else self._event_of_cancellation(status)
+            if self._was_not_found and is_own and event in _LIVE and before is State.CANCELLED:
+                before, self._is_cancelled, self._was_not_found = State.REJECTED, False, False
+                self.is_cancellation_refused = True
             self.state = next_state(before, event) if event is not None else before
             is_over = before in (State.SETTLED, State.CANCELLED)
             if marker_of(status) in _SHOWN and not is_over and not self._is_stale(event, status):
@@ -226,6 +231,7 @@ class _Replay:
         is_refusal = status.stage in (Stage.REFUSED, Stage.CANCEL_REFUSED)
         is_gone = self.state is State.REJECTED and any(one.code == _NOT_FOUND for one in status.reasons)
         if status.stage is Stage.CANCELLED or (is_refusal and is_gone):
+            self._was_not_found = status.stage is not Stage.CANCELLED
             self._is_cancelled = True
             return Event.CANCELLED
         self.is_cancellation_refused |= is_refusal

@@ -202,6 +202,8 @@ class Tally:
         share = Fraction(abs(net.amount)) * Fraction(quantity) / Fraction(whole)
         parts = len(self._open) + 1 if quantity < whole else 0
         slack = Fraction(parts, 10 ** MINOR_UNITS[net.currency])
+        if amount.amount < 0 <= net.amount:
+            return False  # the reverse is no difference: ISO 20022 states a direction, and no sign
         return amount.currency == net.currency and abs(Fraction(abs(amount.amount)) - share) <= slack
 
 
@@ -220,4 +222,4 @@ def _marked(answer: CustodianAnswer) -> tuple[Discrepancy, ...]:
 
 
 def _money(money: Money) -> str:
-    return f"{plain(abs(money.amount))} {money.currency}"
+    return f"{plain(money.amount)} {money.currency}"

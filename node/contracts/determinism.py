@@ -17,7 +17,7 @@ from pathlib import Path
 
 from node.contracts.identity import PACKAGE, all_sources
 
-JUDGED = "b86424f150c2d4323a752eb91dc65493c9fbb2baf271a52b1958b058cbe9d97d"
+JUDGED = "9c5416bc6f9da3f6f63d920938259288e8e4ccdefcb3514669841d000928cf0f"
 """The digest of the pure layer's sources that the tests have judged: it changes with each of them."""
 
 # All that the pure layer may import beside itself: no clock, chance, socket, thread, file or environment.

@@ -101,6 +101,14 @@ def test_what_is_cancelled_already_cannot_be_cancelled_again(code: str, stage: S
         assert (status.stage, status.reasons[0].code) == (stage, code)
 
 
+def test_a_proprietary_reason_is_not_the_standard_one_of_the_same_spelling():
+    fin = MT_UNMATCHED.replace("MTCH//NMAT", "CPRC//DEND").replace("NMAT//DMON", "DEND/CUST/DCAN")
+    iso = NOT_CANCELLED.replace("<Cd>DSET</Cd>", "<Prtry><Id>DCAN</Id><Issr>CUST</Issr></Prtry>")
+    for answer in (read("iso", iso), read("mt", fin)):
+        [status] = answer.statuses
+        assert (status.stage, status.reasons[0].code) == (Stage.CANCEL_REFUSED, "CUST/DCAN")
+
+
 def test_a_part_settles():
     settled = read("iso", PART).settled
     assert settled is not None

@@ -160,6 +160,7 @@ def test_the_state_after_some_messages(messages: list[str], state: str):
         ([status("CPRC//REPR", CANCEL)], "cancellation_requested"),
         ([REJECTED], "cancellation_requested"),
         ([REJECTED, status("CPRC//REJT", CANCEL, "NRGN")], "cancelled"),
+        ([REJECTED, status("CPRC//REJT", CANCEL, "NRGN"), status("MTCH//MACH")], "matched"),
         ([REJECTED, status("CPRC//DEND", CANCEL)], "rejected"),
         ([status("IPRC//PACK"), status("CPRC//REJT", CANCEL, "NRGN")], "accepted"),
         ([status("IPRC//PACK"), receipt("{451:1}", CANCEL)], "accepted"),
@@ -176,6 +177,7 @@ def test_only_a_dead_instruction_counts_as_cancelled(messages: list[str], state:
     [
         (MT, ("115517,21", "115517,22"), {"amount"}),
         (MT, ("ESTT//EUR", "ESTT//USD"), {"amount"}),
+        (MT, ("ESTT//EUR", "ESTT//NEUR"), {"amount"}),
         (MT, ("DE0007236101", "JP3633400001"), {"security"}),
         (MT, ("UNIT/500,", "UNIT/5000,"), {"quantity"}),
         (MT, ("UNIT/500,", "UNIT/50,"), {"amount"}),
