@@ -207,7 +207,9 @@ async def send_by_api(firm: Firm, trade: str, wanted: dict[str, object]) -> bool
 
 async def send_sheet(firm: Firm, kind: str, way: str, number: int, commission: str) -> str:
     name = f"R{number}" if way in NAMING_SHEETS or firm.lei == BROKER else f"A{number}"
-    rows = HEADER + block(name, order=f"T{number}", commission=commission)
+    # A new trade stays unmatched. In the same security it would look like the other side of a later case.
+    security = "6758" if kind == "new" else "7203"
+    rows = HEADER + block(name, order=f"T{number}", commission=commission, security=security)
     if way in NAMING_SHEETS:
         action = "取消" if kind == "cancel" else "訂正"
         rows = rows.replace("処理区分,", "処理区分,元参照番号,").replace("新規,", f"{action},A{number},")
