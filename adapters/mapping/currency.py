@@ -17,7 +17,7 @@ class CurrencyRule(Rule):
 
     @cached_property
     def get(self) -> Getter:
-        """What stands at `at`."""
+        """Return the getter of the field at `at`."""
         getters = [getter(parse_path(at)) for at in self.at]
         if len(getters) == 1:
             return getters[0]

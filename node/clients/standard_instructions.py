@@ -11,7 +11,7 @@ from adapters.format import Decoded
 from adapters.mapping.paths import all_getter, first, parse_path
 
 Reading = dict[str, Any]
-"""What a message says, by the names that an alarm uses; None for a field that it leaves out."""
+"""A message's field values, by the names that an alarm uses; None for an omitted field."""
 
 _MT_QUANTITIES: Final = {"UNIT": "units", "FAMT": "face_amount"}
 _MT_MOVEMENTS: Final = {"541": "receive", "543": "deliver"}

@@ -168,7 +168,7 @@ class Gathering:
     def overdue(
         self, connection: sqlite3.Connection, clients: Mapping[str, Client], now: int
     ) -> Iterator[tuple[Client, Iterator[PartOutcome]]]:
-        """What follows from waiting, for each trade as it is asked for. now: in microseconds since 1970."""
+        """Yield the outcomes of waiting message parts, trade by trade. now: in microseconds since 1970."""
         waiting = waiting_since(connection)
         self._seen = {key: since for key, since in self._seen.items() if (key[0], since) in waiting}
         for group, since in waiting:

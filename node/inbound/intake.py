@@ -245,7 +245,7 @@ class Inbound:
         ]
 
     def _items(self, raw: StoredArrival) -> Steps[Sequence[ReadItem]]:
-        """What an arrival says. An exception costs only the message that causes it."""
+        """Read the messages of an arrival. An exception affects only the message that causes it."""
         client = self._clients[raw.client]
         with suppress(Exception):  # it recurs below
             return (yield from self._parser().steps(client, raw.digest, raw.raw))

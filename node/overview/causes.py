@@ -67,7 +67,7 @@ class Causes:
         silence_of: SilenceOf = lambda _: None,
         on_error: OnError | None = None,
     ) -> tuple[OpenCause, ...]:
-        """The same as `causes`. on_error: see cause_of."""
+        """Return the open causes, as `causes` does. on_error: see cause_of."""
         if self._asked != (reader, rows_max):
             self._asked = reader, rows_max
             self._reasons, self._causes, self._last, self._trades = {}, {}, [], []

@@ -35,7 +35,7 @@ def attempt_message(
     which: tuple[str, str, str],
     queue: Callable[[], object],
 ) -> bool:
-    """The same for a message that is written down. which: LEI, trade and the message's reference.
+    """Attempt the work for one recorded message. which: LEI, trade and the message's reference.
 
     It stays this node's to send if another SP takes over, as it is held here.
     """
