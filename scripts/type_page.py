@@ -68,6 +68,7 @@ MASKS = {
     r"[ ]+$": "",
     r"^scrub  (none yet|TIME: N blocks, no findings)$": "scrub  SOON",  # by the market's clock
     r"\bup to \d+": "up to N",
+    r"^(entries to publish|(?:second )?block in flight)  \d+": r"\1  N",  # kept: depends on when it stopped
     r"^(\w+  )\d+  TIME  \d+  \d+": r"\1N  TIME  N  N",  # a member in `yakujo status`
 }
 
