@@ -6,7 +6,7 @@ It is left out until the network has chosen a matching version that those releas
 from collections.abc import Iterable
 
 from canonical.contracts import WITH_MARKETS
-from canonical.contracts.matching.v4.details import no_trade, says_more
+from canonical.contracts.facade import no_trade, says_more
 from canonical.message import (
     AllocationInstruction,
     Cancellation,

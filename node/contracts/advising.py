@@ -7,9 +7,17 @@ from functools import partial
 from canonical.advice import with_corrected, with_partner
 from canonical.answer import Answer
 from canonical.answer_text import SEPARATOR, problem_text, shortened_text
-from canonical.contracts.matching.partner import Alone, corrected, likely_partner
-from canonical.contracts.matching.v1.messages import Messages, message_of, messages_key
-from canonical.contracts.matching.v1.records import Half, half_key, relationship
+from canonical.contracts.facade import (
+    Alone,
+    Half,
+    Messages,
+    corrected,
+    half_key,
+    likely_partner,
+    message_of,
+    messages_key,
+    relationship,
+)
 from canonical.contracts.state import Working
 from canonical.message import Role, whole_reference
 from canonical.problems import Problem, Rule

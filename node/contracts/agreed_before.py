@@ -8,11 +8,20 @@ Nothing follows from what is found here: it is told, and the author decides.
 from collections.abc import Iterator
 from itertools import islice
 
-from canonical.contracts.matching.v1.book import Book
-from canonical.contracts.matching.v1.cards import Index, Standing, card_in, half_of
-from canonical.contracts.matching.v1.lines import Figures
-from canonical.contracts.matching.v1.pairing import same_deal
-from canonical.contracts.matching.v1.records import Half, block_of, half_key, link_keys, links_of
+from canonical.contracts.facade import (
+    Book,
+    Figures,
+    Half,
+    Index,
+    Standing,
+    block_of,
+    card_in,
+    half_key,
+    half_of,
+    link_keys,
+    links_of,
+    same_deal,
+)
 from canonical.contracts.state import Working
 from canonical.identifiers import LinkKind, Reference
 

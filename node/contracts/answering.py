@@ -6,7 +6,7 @@ from functools import partial
 from typing import NamedTuple
 
 from canonical.answer import Answer, Finality, answers
-from canonical.contracts.matching.partner import Alone
+from canonical.contracts.facade import Alone
 from canonical.contracts.state import Working
 from canonical.finality import with_finality
 from canonical.hearing import unheard_of

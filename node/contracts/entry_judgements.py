@@ -15,9 +15,17 @@ from typing import Annotated, Any
 from pydantic import Field, TypeAdapter
 
 from canonical.base import Canonical
-from canonical.contracts.matching.v1.book import Book
-from canonical.contracts.matching.v1.messages import Mentions, Messages, mentioned, mentions_key
-from canonical.contracts.matching.v1.records import Half, Trade, half_key, trade_key
+from canonical.contracts.facade import (
+    Book,
+    Half,
+    Mentions,
+    Messages,
+    Trade,
+    half_key,
+    mentioned,
+    mentions_key,
+    trade_key,
+)
 from canonical.contracts.state import Decision, Entry, View, Working
 from canonical.encoding import canonical_bytes
 from canonical.problems import Problem, Rule

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 
 from canonical.answer import Answer
 from canonical.answer_text import SEPARATOR, shortened_text
-from canonical.contracts.matching.v1.records import Half, half_key, links_of
+from canonical.contracts.facade import Half, half_key, links_of
 from canonical.contracts.state import Working
 from canonical.identifiers import LinkKind
 from canonical.result import Result

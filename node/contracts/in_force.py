@@ -3,8 +3,7 @@
 import sqlite3
 from collections.abc import Iterator
 
-from canonical.contracts.matching.v1.messages import Messages, messages_key
-from canonical.contracts.matching.v1.records import Half, half_key, relationship
+from canonical.contracts.facade import Half, Messages, half_key, messages_key, relationship
 from canonical.contracts.state import Working
 from canonical.message import Role
 from canonical.result import Source

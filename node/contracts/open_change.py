@@ -1,7 +1,6 @@
 """A change of an agreed trade that waits for the other side is told with all that is said meanwhile."""
 
-from canonical.contracts.matching.v1.agreed_change import asked_for
-from canonical.contracts.matching.v1.records import Change, change_key
+from canonical.contracts.facade import Change, asked_for, change_key
 from canonical.contracts.state import View
 from canonical.result import AnyOutcome, Result, TradeStatus
 

@@ -2,7 +2,7 @@
 
 import sqlite3
 
-from canonical.contracts.matching.v1.records import Half, half_key
+from canonical.contracts.facade import Half, half_key
 from canonical.contracts.state import View
 from canonical.result import OUTCOME, AnyOutcome, Receipt, Result, TradeStatus
 from node.store.store import each

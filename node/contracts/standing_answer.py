@@ -10,8 +10,15 @@ from functools import partial
 from typing import Any
 
 from canonical.answer import Answer, AnswerStatus, Finality, answers
-from canonical.contracts.matching.v1.messages import MessageRecord, Messages, message_of, messages_key
-from canonical.contracts.matching.v1.records import Half, half_key, relationship
+from canonical.contracts.facade import (
+    Half,
+    MessageRecord,
+    Messages,
+    half_key,
+    message_of,
+    messages_key,
+    relationship,
+)
 from canonical.contracts.state import View, Working
 from canonical.finality import with_finality
 from canonical.message import Message, Role, whole_reference

@@ -4,8 +4,7 @@ import sqlite3
 from collections.abc import Iterator
 
 from canonical.amounts import plain
-from canonical.contracts.matching.v1.lines import Line, account_key, account_of
-from canonical.contracts.matching.v1.records import Half, relationship
+from canonical.contracts.facade import Half, Line, account_key, account_of, relationship
 from canonical.identifiers import LinkKind
 from canonical.message import Role
 from canonical.submission import Submission

@@ -3,20 +3,25 @@
 import sqlite3
 from collections.abc import Iterator
 
-from canonical.contracts.matching.v1.cards import Index, half_of
-from canonical.contracts.matching.v1.lines import Line, Lines, lines_of
-from canonical.contracts.matching.v1.messages import MessageRecord, Messages, messages_key
-from canonical.contracts.matching.v1.records import (
+from canonical.contracts.facade import (
     Change,
     Half,
+    Index,
+    Line,
+    Lines,
+    MessageRecord,
+    Messages,
+    block_values,
     change_key,
     economics_keys,
     half_key,
+    half_of,
     lines_key,
+    lines_of,
     link_key,
     link_text,
+    messages_key,
 )
-from canonical.contracts.matching.v1.statements import block_values
 from canonical.identifiers import LinkKind
 from canonical.message import ExecutionNotice, Role
 from canonical.result import Source

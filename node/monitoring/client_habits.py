@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from zoneinfo import ZoneInfo
 
-from canonical.contracts.matching.v4.records import TRADED_BEGIN, TradedIn
+from canonical.contracts.facade import TRADED_BEGIN, TradedIn
 from node.network.network_file import Network
 from node.register.in_market import Clock, clock_in
 from node.register.ledger_time import microseconds_of, moment

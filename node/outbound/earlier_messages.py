@@ -22,8 +22,7 @@ from typing import NamedTuple
 from adapters.mapping.parts_before import parts_before
 from canonical.amounts import Charge, Money, Price, plain
 from canonical.answer import Answer, AnswerStatus, Finality, FundAnswer
-from canonical.contracts.matching.v1.lines import account_key
-from canonical.contracts.matching.v4.records import OfAccount
+from canonical.contracts.facade import OfAccount, account_key
 from canonical.encoding import digest
 from canonical.identifiers import FundAccount, LinkKind
 from canonical.message import (

@@ -9,8 +9,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from canonical.answer import Answer, AnswerStatus, answers
-from canonical.contracts.matching.v1.lines import account_key
-from canonical.contracts.matching.v1.records import Trade, trade_key
+from canonical.contracts.facade import Trade, account_key, trade_key
 from canonical.contracts.state import View
 from canonical.finality import with_finality
 from canonical.result import OUTCOME, FundState, Result, Status

@@ -8,7 +8,7 @@ from types import MappingProxyType
 from urllib.parse import quote
 
 from adapters.links.http.call import Call, Reply, Route
-from canonical.contracts.matching.v1.statements import block_values, figures_of, terms_values
+from canonical.contracts.facade import block_values, figures_of, terms_values
 from canonical.diagnosis.written import grouped
 from node.acts.correcting import Correcting, correcting
 from node.acts.offered import offered

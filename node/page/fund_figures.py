@@ -13,8 +13,7 @@ from itertools import zip_longest
 from canonical.amounts import FeeKind, plain
 from canonical.calculation.calculation import Calculation
 from canonical.calculation.working import Step, StepName, steps_of_funds
-from canonical.contracts.matching.v1.lines import account_key
-from canonical.contracts.matching.v1.statements import figures_of
+from canonical.contracts.facade import account_key, figures_of
 from canonical.diagnosis.english import FEES as ENGLISH_FEES
 from canonical.diagnosis.japanese import FEES as JAPANESE_FEES
 from canonical.diagnosis.written import grouped

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from datetime import date, datetime, time
 from zoneinfo import ZoneInfo
 
-from canonical.contracts.matching.v4.markets import MarketRules
+from canonical.contracts.facade import MarketRules
 from canonical.market import Market, market_for
 from canonical.rules import Rules
 from node.network.network_file import Network

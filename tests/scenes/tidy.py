@@ -99,6 +99,14 @@ OWNERS = {
 # The one module that opens a store's files: its docstring says what is lost otherwise.
 CONNECTIONS = "node/store/connections.py"
 
+# Code outside canonical/ imports the matching versions' names from the facade.
+MATCHING = "canonical.contracts.matching"
+FACADE = "canonical.contracts.facade"
+BESIDE_THE_FACADE = (
+    *("node/inspection/*", "node/trade_index/*", "node/stats/*", "node/api/*", "node/overview/*"),
+    *("node/monitoring/unmatched.py", "node/settlement/*", "node/acts/*", "node/desk/*"),
+)
+
 FILE_LINES = 500
 FUNCTION_LINES = 50
 LONGER = {  # "package/module.py" or "package/module.py:function": why it may be longer
@@ -249,6 +257,18 @@ def connected_elsewhere(source: Source) -> Iterator[str]:
         yield "imports connect from sqlite3: write sqlite3.connect, so that it is found"
 
 
+def past_the_facade(source: Source) -> Iterator[str]:
+    """Only canonical/ imports a matching version, and canonical/ does not import the facade."""
+    if any(fnmatch.fnmatch(source.path, each) for each in BESIDE_THE_FACADE):
+        return
+    inside = source.package == "canonical"
+    for name in source.imports:
+        if inside and name == FACADE:
+            yield f"imports {FACADE}, which would become part of a matching version's identity"
+        if not inside and f"{name}.".startswith(f"{MATCHING}."):
+            yield f"imports {name}: import it from {FACADE}"
+
+
 def indeterminate(source: Source) -> Iterator[str]:
     """What all nodes must compute alike is computed alike: see node.contracts.determinism."""
     if source.package == "canonical":
@@ -293,6 +313,7 @@ PACKAGE_RULES: list[Rule] = [
     by_name,
     owned_library,
     connected_elsewhere,
+    past_the_facade,
     indeterminate,
 ]
 RULES: list[Rule] = [too_long, empty_name, unexplained]

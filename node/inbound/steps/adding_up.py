@@ -11,8 +11,7 @@ from decimal import Decimal
 from typing import NamedTuple
 
 from canonical.amounts import plain, total
-from canonical.contracts.matching.v1.lines import account_key
-from canonical.contracts.matching.v1.records import Half, relationship
+from canonical.contracts.facade import Half, account_key, relationship
 from canonical.identifiers import Link, LinkKind
 from canonical.message import Cancellation, Confirmation, ExecutionNotice, Message
 from canonical.submission import Submission

@@ -8,8 +8,7 @@ from collections.abc import Mapping, Sequence
 from decimal import Decimal
 
 from canonical.amounts import plain, total
-from canonical.contracts.matching.v1.records import Change, Half, block_of, link_in, links_of, relationship
-from canonical.contracts.matching.v1.statements import OWN_BLOCK
+from canonical.contracts.facade import OWN_BLOCK, Change, Half, block_of, link_in, links_of, relationship
 from canonical.identifiers import FundAccount
 from canonical.message import (
     Affirmation,

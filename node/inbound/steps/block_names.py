@@ -6,8 +6,7 @@ An MT names a block by :20C::MAST, whoever has given it that name. On the ledger
 import sqlite3
 from collections.abc import Iterator
 
-from canonical.contracts.matching.v1.lines import account_key
-from canonical.contracts.matching.v1.records import Half, link_in, links_of, relationship
+from canonical.contracts.facade import Half, account_key, link_in, links_of, relationship
 from canonical.identifiers import Link, LinkKind
 from canonical.message import Kind, Message, Role, whole_reference
 from canonical.submission import Submission

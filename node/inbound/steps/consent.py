@@ -13,8 +13,7 @@ from collections.abc import Sequence
 
 from canonical.answer import Answer, AnswerStatus
 from canonical.answer_text import shortened_text
-from canonical.contracts.matching.v1.lines import account_of
-from canonical.contracts.matching.v1.records import relationship
+from canonical.contracts.facade import account_of, relationship
 from canonical.identifiers import REMARK_CHARACTERS_MAX, FundAccount
 from canonical.message import (
     Affirmation,

@@ -13,7 +13,7 @@ from adapters.format import Decoded, Fields
 from adapters.mapping.file import MappingFile
 from adapters.mapping.mapping import MEANT
 from adapters.mapping.paths import parse_path, replaced
-from canonical.contracts.matching.v1.records import Half, relationship
+from canonical.contracts.facade import Half, relationship
 from canonical.identifiers import SHORT_CHARACTERS
 from canonical.message import Affirmation, Confirmation, Kind, Message, Role, whole_reference
 from canonical.problems import Problem, Rule, shortened

@@ -3,8 +3,7 @@
 import sqlite3
 from collections.abc import Iterator
 
-from canonical.contracts.matching.v1.records import link_text, links_of, relationship
-from canonical.contracts.matching.v1.statements import OWN_BLOCK
+from canonical.contracts.facade import OWN_BLOCK, link_text, links_of, relationship
 from canonical.identifiers import LINKS_MAX, Link, LinkKind
 from canonical.message import Message, Role
 from canonical.submission import Submission

@@ -2,8 +2,7 @@
 
 import sqlite3
 
-from canonical.contracts.matching.v1.messages import MessageRecord
-from canonical.contracts.matching.v1.records import relationship
+from canonical.contracts.facade import MessageRecord, relationship
 from canonical.message import Cancellation, Message, Role
 from canonical.problems import Problem, Rule, shortened
 from canonical.submission import Submission

@@ -12,8 +12,7 @@ from dataclasses import replace
 
 from adapters.format import Decoded
 from adapters.mapping.mapping import FUND
-from canonical.contracts.matching.v1.lines import account_of
-from canonical.contracts.matching.v1.records import Half, relationship
+from canonical.contracts.facade import Half, account_of, relationship
 from canonical.identifiers import FundAccount
 from canonical.message import Affirmation, Role, whole_reference
 from node.history.sides import funds_in, side, sides_of

@@ -7,7 +7,7 @@ import sqlite3
 from collections.abc import Sequence
 from itertools import count
 
-from canonical.contracts.matching.v1.records import relationship
+from canonical.contracts.facade import relationship
 from canonical.message import Cancellation, Message, Role
 from canonical.submission import Submission
 from node.history.by_reference import said_on_its_way, said_with

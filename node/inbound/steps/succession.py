@@ -9,8 +9,7 @@ import sqlite3
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from canonical.contracts.matching.v1.records import Values, relationship
-from canonical.contracts.matching.v1.statements import block_values
+from canonical.contracts.facade import Values, block_values, relationship
 from canonical.identifiers import LinkKind
 from canonical.message import Cancellation, ExecutionNotice, Kind, Message, Role
 from canonical.submission import Submission

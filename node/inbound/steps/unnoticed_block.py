@@ -6,7 +6,7 @@ have none as a rule. So each message says what the confirmations of the block ha
 
 import sqlite3
 
-from canonical.contracts.matching.v1.records import Half, block_of, link_in, links_of, relationship
+from canonical.contracts.facade import Half, block_of, link_in, links_of, relationship
 from canonical.identifiers import Link, LinkKind
 from canonical.message import Confirmation, ExecutionNotice, Kind, Message, Role
 from canonical.submission import Submission

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from canonical.amounts import Charge, Money, Price, total
 from canonical.calculation.arithmetic import gross_of, rounded
-from canonical.contracts.matching.v1.statements import OWN_BLOCK
+from canonical.contracts.facade import OWN_BLOCK
 from canonical.currencies import MINOR_UNITS
 from canonical.identifiers import LINKS_MAX, FundAccount, Link
 from canonical.message import (

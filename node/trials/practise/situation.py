@@ -3,8 +3,16 @@
 from dataclasses import dataclass
 
 from canonical.answer_status import AnswerStatus, status_of
-from canonical.contracts.matching.v1.cards import Index, Standing, card_in
-from canonical.contracts.matching.v1.records import Half, block_of, change_key, economics_keys, half_key
+from canonical.contracts.facade import (
+    Half,
+    Index,
+    Standing,
+    block_of,
+    card_in,
+    change_key,
+    economics_keys,
+    half_key,
+)
 from canonical.message import Message, Role
 from canonical.result import Result
 from node.acts.offers import offers

@@ -1,0 +1,69 @@
+"""The facade of the matching versions: their state records, record keys and pure functions, in one module.
+
+Code outside canonical/ imports these names from here, so it need not know which version introduced each.
+A later version builds on the records of earlier ones, so the names hold for every version. To run a version,
+use the tables in canonical.contracts.
+
+No matching version may import this module: its identity is a digest of all that it imports.
+"""
+
+from canonical.contracts.matching.partner import Alone, corrected, likely_partner
+from canonical.contracts.matching.v1.admission import Spoken
+from canonical.contracts.matching.v1.agreed_change import asked_for
+from canonical.contracts.matching.v1.book import Book
+from canonical.contracts.matching.v1.calculating import calculation_of
+from canonical.contracts.matching.v1.cards import Index, Standing, card_in, half_of
+from canonical.contracts.matching.v1.lines import Figures, Line, Lines, account_key, account_of, lines_of
+from canonical.contracts.matching.v1.messages import (
+    Mentions,
+    MessageRecord,
+    Messages,
+    mentioned,
+    mentions_key,
+    message_of,
+    messages_key,
+)
+from canonical.contracts.matching.v1.pairing import same_deal
+from canonical.contracts.matching.v1.records import (
+    Change,
+    Half,
+    Statement,
+    Trade,
+    Values,
+    block_of,
+    change_key,
+    economics_keys,
+    half_key,
+    lines_key,
+    link_in,
+    link_key,
+    link_keys,
+    link_text,
+    links_of,
+    relationship,
+    trade_key,
+)
+from canonical.contracts.matching.v1.sides import sides_of_pair
+from canonical.contracts.matching.v1.statements import (
+    OWN_BLOCK,
+    Stating,
+    block_values,
+    figures_of,
+    stated_in,
+    terms_values,
+)
+from canonical.contracts.matching.v3.parts import allocated
+from canonical.contracts.matching.v4.details import no_trade, says_more
+from canonical.contracts.matching.v4.markets import MarketRules
+from canonical.contracts.matching.v4.records import TRADED_BEGIN, OfAccount, TradedIn, traded_key, unheard
+
+__all__ = [
+    "OWN_BLOCK", "TRADED_BEGIN", "Alone", "Book", "Change", "Figures", "Half", "Index", "Line", "Lines",
+    "MarketRules", "Mentions", "MessageRecord", "Messages", "OfAccount", "Spoken", "Standing", "Statement",
+    "Stating", "Trade", "TradedIn", "Values", "account_key", "account_of", "allocated", "asked_for",
+    "block_of", "block_values", "calculation_of", "card_in", "change_key", "corrected", "economics_keys",
+    "figures_of", "half_key", "half_of", "likely_partner", "lines_key", "lines_of", "link_in", "link_key",
+    "link_keys", "link_text", "links_of", "mentioned", "mentions_key", "message_of", "messages_key",
+    "no_trade", "relationship", "same_deal", "says_more", "sides_of_pair", "stated_in", "terms_values",
+    "trade_key", "traded_key", "unheard",
+]  # fmt: skip
