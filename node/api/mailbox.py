@@ -3,7 +3,6 @@
 import asyncio
 import hashlib
 import sqlite3
-import time
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from itertools import takewhile
@@ -16,9 +15,10 @@ from node.clients.client import Client
 from node.clients.parsing import Parser
 from node.clients.refusals import DirectReply
 from node.inbound.failed_messages import FailedMessage, read_one_by_one
-from node.inbound.stored import StoredArrival
 from node.inspection.view import View
 from node.outbound.due import ANSWER
+from node.store import delivery_table
+from node.store.raw_table import StoredArrival
 from node.store.store import Store, each
 
 
@@ -112,7 +112,7 @@ class NodeMailbox:
             return None
         rows, number, is_news = found
         if is_news:
-            await self._store.write(partial(_acknowledge, client=client, number=number))
+            await self._store.write(partial(delivery_table.acknowledge, client=client, number=number))
         return rows
 
 
@@ -162,10 +162,3 @@ def has_diverged(connection: sqlite3.Connection) -> bool:
     """Whether another node has signed another ledger than this one's."""
     query = "SELECT 1 FROM alarm WHERE key GLOB 'diverged/*' AND cleared IS NULL"
     return connection.execute(query).fetchone() is not None
-
-
-def _acknowledge(connection: sqlite3.Connection, client: str, number: int) -> None:
-    connection.execute(
-        "UPDATE delivery SET delivered = ? WHERE client = ? AND delivered IS NULL AND number <= ?",
-        (time.time_ns() // 1000, client, number),
-    )

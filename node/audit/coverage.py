@@ -18,6 +18,7 @@ from node.audit.report import RelationshipAudit
 from node.audit.tables import Pair, Table
 from node.register.register import Register
 from node.sealing.day_secrets import DaySecrets, Relationship
+from node.store import said_table
 from node.store.store import each
 
 _NOTHING = 0
@@ -163,10 +164,10 @@ class Reaches:
     def _key_at(self, position: int | None) -> bytes | None:
         """The secret under which something was said at a position, by either store."""
         for connection in (self._own, self._stored):
-            for table in ("decided", "said"):
-                query = f"SELECT key_id FROM {table} WHERE position = ?"  # noqa: S608 - our own words
-                for (key_id,) in each(connection, query, position):
-                    return bytes(key_id)
+            rows = each(connection, "SELECT key_id FROM decided WHERE position = ?", position)
+            key_id = rows[0][0] if rows else said_table.key_at(connection, position)
+            if key_id is not None:
+                return bytes(key_id)
         return None
 
     def _of_record(self, row: dict[str, Any]) -> Relationship | None:

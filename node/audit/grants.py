@@ -22,14 +22,13 @@ from node.ledger.entry import (
     GrantEntry,
     SealedEntry,
     decode_entry,
-    encode_entry,
 )
 from node.register.register import Register
-from node.sealing.day_secrets import Relationship
+from node.sealing.day_secrets import Chain, Relationship, store_chain, store_day_key
 from node.sealing.document import open_document
-from node.sealing.documents import is_own
+from node.sealing.documents import is_own, store_document
 from node.sealing.sealing import FIRST, DaySecret, SealingError, open_grant, open_sealed
-from node.store.store import each
+from node.store import said_table
 
 _GRANTING = (bytes([EntryKind.GRANT]), bytes([EntryKind.DOCUMENT]))
 
@@ -63,28 +62,26 @@ class Grants:
     def put_into(self, connection: sqlite3.Connection) -> None:
         """Let a store that is still empty know the secrets and documents that the contract is replayed by."""
         for name, (raw, position) in self._documents.items():
-            connection.execute("INSERT INTO document VALUES (?, ?, ?)", (name, raw, position))
+            store_document(connection, name, raw, position)
         for (broker, investor), granted in self.by_relationship.items():
             for secret in granted.chain:
                 _, entry, position = self._found[secret.key_id]
-                row = (secret.key_id, encode_entry(entry), position)
-                connection.execute("INSERT INTO day_key VALUES (?, ?, ?)", row)
+                store_day_key(connection, entry, position)
             if granted.chain:
                 last = granted.chain[-1]
-                chain = (broker, investor, last.key_id, last.day.isoformat(), True, True, True)
-                connection.execute("INSERT INTO chain VALUES (?, ?, ?, ?, ?, ?, ?)", chain)
+                chain = Chain(last.key_id, last.day, retired=True, complete=True, granted=True)
+                store_chain(connection, (broker, investor), chain)
 
     def compare_beyond(self, source: Source, notes: AuditNotes) -> None:
         """Compare what the secrets beyond gaps open with what the store says was said there."""
         for granted in self.by_relationship.values():
             for secret in granted.beyond:
-                query = "SELECT position, sp, submission FROM said WHERE key_id = ? ORDER BY position"
-                for position, sp, submission in each(source.connection, query, secret.key_id):
-                    if _opened(source.entry_at(position), secret, sp) == submission:
+                for row in said_table.rows_with_key(source.connection, secret.key_id):
+                    if _opened(source.entry_at(row.position), secret, row.sp) == row.submission:
                         notes.checked["submissions opened, without replay"] += 1
                     else:
                         text = "the submission there is not the one that the store has"
-                        notes.find("said", text, position=position)
+                        notes.find("said", text, position=row.position)
 
     def _take_document(self, entry: DocumentEntry, raw: bytes, position: int) -> None:
         keys = {name: [own.encryption.private] for name, own in self._keys.institutions.items()}

@@ -30,7 +30,9 @@ from node.backup.gently import Gently
 from node.base.boxes import KEY_BYTES, Boxes
 from node.ledger.tree import root
 from node.register.ledger_time import microseconds_of, moment
+from node.replica.replica import empty_sealed_blocks
 from node.setup.settings import NodeSettings, OldDaysSettings
+from node.store import delivery_table, raw_table
 from node.store.connections import connect
 from node.store.sealed_days import (
     BLOCKS,
@@ -339,11 +341,8 @@ def _compared(
 def _empty(connection: sqlite3.Connection, kind: str, rows: list[Emptied]) -> int:
     """Leave the contents of these rows to the file. A delivery that is to go out again stays."""
     if kind == BLOCKS:
-        query = "UPDATE archive SET block = x'' WHERE ?1 IS NULL AND sequence = ?2"
-    else:
-        still = " AND delivered IS NOT NULL" if kind == "delivery" else ""
-        query = f"UPDATE {kind} SET bytes = x'', sealed_key = ? WHERE {NUMBERS[kind]} = ?{still}"  # noqa: S608 - constants
-    return connection.executemany(query, rows).rowcount
+        return empty_sealed_blocks(connection, [sequence for _, sequence in rows])
+    return (raw_table.empty_sealed if kind == "raw" else delivery_table.empty_sealed)(connection, rows)
 
 
 def _finish(connection: sqlite3.Connection, day: str) -> None:

@@ -58,3 +58,8 @@ class Casework:
         """Raise SealBrokenError where an SP speaks for somebody whom it does not act for."""
         if lei not in may or self._register.delegation(lei, sp, position) is None:
             raise SealBrokenError(f"{sp} speaks for an institution that it does not act for")
+
+
+def delete_words(connection: sqlite3.Connection, key_id: bytes) -> None:
+    """Delete the notes that were sealed with a destroyed day secret."""
+    connection.execute("DELETE FROM word WHERE key_id = ?", (key_id,))

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from node.setup.settings import ClientSettings, SettingsError
 from node.store.file import StoreOutdatedError
-from node.store.store import STORE_FILE, keep_setting, read_store, setting
+from node.store.store import STORE_FILE, keep_setting, read_store, setting, settings_matching
 
 _NOTED = "exposed_clients"
 
@@ -33,7 +33,7 @@ def exposed_in(connection: sqlite3.Connection) -> Exposed:
     noted = setting(connection, _NOTED)
     if noted is not None:
         return Exposed(frozenset(json.loads(noted)))
-    is_new = connection.execute("SELECT 1 FROM setting LIMIT 1").fetchone() is None
+    is_new = not settings_matching(connection, "*")
     return Exposed(frozenset() if is_new else None)
 
 

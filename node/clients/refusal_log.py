@@ -3,10 +3,13 @@
 import json
 import sqlite3
 import time
+from collections.abc import Iterable
 
 import structlog
 
 from canonical.answer import Answer
+from node.store.destroyed_rows import destroy
+from node.store.store import each
 
 log = structlog.get_logger(__name__)
 
@@ -36,3 +39,22 @@ def note_refusal(connection: sqlite3.Connection, client: str, answer: Answer) ->
             fields=[problem.field for problem in answer.problems],
             rules=sorted({problem.rule.value for problem in answer.problems}),
         )
+
+
+def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
+    """Move a client's rejections to another client name."""
+    connection.execute("UPDATE refused SET client = ? WHERE client = ?", (new, old))
+
+
+def delete_destroyed(connection: sqlite3.Connection) -> None:
+    """Delete the rejections of the messages listed in the temporary table `gone`."""
+    destroy(connection, "refused", "DELETE FROM refused WHERE source IN (SELECT source FROM gone)")
+
+
+def refusals_with(
+    connection: sqlite3.Connection, references: Iterable[str], clients: Iterable[str]
+) -> list[tuple[int, str, str]]:
+    """Return time, reference and text of the rejections of some clients' messages with these references."""
+    query = """SELECT at, reference, text FROM refused
+        WHERE reference IN (SELECT value FROM json_each(?)) AND client IN (SELECT value FROM json_each(?))"""
+    return each(connection, query, json.dumps(list(references)), json.dumps(list(clients)))

@@ -22,12 +22,11 @@ from canonical.contracts.state import Working
 from canonical.message import Role, whole_reference
 from canonical.problems import Problem, Rule
 from canonical.result import AnyOutcome, Receipt, Rejection, Result
-from canonical.submission import SUBMISSION
 from node.contracts.agreed_before import agreed_before, waiting_before
 from node.contracts.equal_fits import with_equal_fits
 from node.contracts.in_force import in_force_of, in_its_place
 from node.outbound.after_consent import ASK_OTHER, CONSENTS
-from node.store.store import each
+from node.store import said_table
 
 Advising = Callable[[Answer], Answer]
 
@@ -62,8 +61,9 @@ def advising(
 
 def _giving_reasons(connection: sqlite3.Connection, result: Result) -> Advising | None:
     """What tells why a side has refused a change of an agreed trade; None where it has not said why."""
-    rows = each(connection, "SELECT submission FROM said WHERE position = ?", result.position)
-    said = (message for (text,) in rows for message in SUBMISSION.validate_json(text).messages)
+    said = (
+        message for one in said_table.submissions_at(connection, result.position) for message in one.messages
+    )
     reasons = "; ".join(dict.fromkeys(message.remarks for message in said if message.remarks))
     if not reasons:
         return None

@@ -10,7 +10,7 @@ from node.publishing.outbox import queue_attestation
 from node.register.register import Register
 from node.sealing.day_secrets import DaySecrets
 from node.sealing.sealing import DaySecret
-from node.store.store import each
+from node.store import decided_table
 
 
 class Attesting:
@@ -24,11 +24,7 @@ class Attesting:
 
     def attest(self, connection: sqlite3.Connection) -> bool:
         """Queue attestations of what this node has not attested yet; whether there were any."""
-        rows = each(
-            connection,
-            "SELECT position, key_id, digest, contract FROM decided WHERE due = 1 ORDER BY position LIMIT ?",
-            ITEMS_MAX,
-        )
+        rows = decided_table.due_for_attestation(connection, ITEMS_MAX)
         alike: dict[tuple[bytes, str], list[tuple[int, str]]] = {}
         for position, key_id, digest, contract in rows:
             alike.setdefault((key_id, contract), []).append((position, digest))
@@ -37,7 +33,7 @@ class Attesting:
             keys = self._keys_for(secret) if secret is not None else {}
             if secret is not None and keys:  # its day was destroyed, or the delegation revoked meanwhile
                 queue_attestation(connection, attestation(contract, items, secret, self._sp, keys), key_id)
-        connection.executemany("UPDATE decided SET due = 0 WHERE position = ?", [(row[0],) for row in rows])
+        decided_table.mark_attested(connection, (row[0] for row in rows))
         return bool(rows)
 
     def _keys_for(self, secret: DaySecret) -> dict[str, Ed25519PrivateKey]:

@@ -9,9 +9,9 @@ from canonical.contracts.state import Decision, View
 from canonical.hearing import Copied, copies, unheard_of
 from canonical.message import Affirmation, ChangeResponse, Message, Role
 from canonical.result import Result
-from canonical.submission import SUBMISSION, Submission
+from canonical.submission import Submission
 from node.outbound.earlier_messages import Waited, nothing_waited
-from node.store.store import each
+from node.store import said_table
 
 
 def copies_of(
@@ -51,7 +51,6 @@ def asks(decision: Decision) -> bool:
 
 def _said(connection: sqlite3.Connection, like: Message, raw: str) -> tuple[Message, ...]:
     """What a raw message has said in the relationship of another."""
-    rows = each(connection, "SELECT submission FROM said WHERE source = ? AND fault IS NULL", raw)
     sides = like.broker.lei, like.investor.lei
-    found = (message for (text,) in rows for message in SUBMISSION.validate_json(text).messages)
+    found = (message for one in said_table.submissions_of(connection, raw) for message in one.messages)
     return tuple(message for message in found if (message.broker.lei, message.investor.lei) == sides)

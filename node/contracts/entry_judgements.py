@@ -30,7 +30,6 @@ from canonical.contracts.state import Decision, Entry, View, Working
 from canonical.encoding import canonical_bytes
 from canonical.problems import Problem, Rule
 from canonical.result import (
-    OUTCOME,
     BlockState,
     Receipt,
     Rejection,
@@ -40,26 +39,17 @@ from canonical.result import (
     TradeStatus,
     result_id,
 )
-from canonical.submission import SUBMISSION, Submission
+from canonical.submission import Submission
 from canonical.trade import Terms
 from node.contracts.attestation import ITEMS_MAX, Digest
-from node.store.store import each
+from node.contracts.records import load_record
+from node.store import decided_table, outcome_table, said_table
 
 BYTES_MAX = 250_000  # of what is said in one entry
 _REFUSED = (
     "refused when it came; why in full is not known here any more, because the institution has had the day "
     "destroyed on which that rests"
 )
-_LEANING = """
-    SELECT said.position, key_id, digest FROM said JOIN decided USING (position, key_id)
-    WHERE fault IS NULL AND finality NOT IN ('disputed', 'unknown') AND said.position IN (
-        SELECT position FROM outcome WHERE trade IN (SELECT name FROM leaning)
-        UNION SELECT position FROM said WHERE source IN (SELECT name FROM leaning)
-        UNION SELECT again.position FROM reference AS first
-        JOIN reference AS again USING (reference, sender, kind, counterparty)
-        WHERE first.position IN (SELECT position FROM said WHERE key_id IN (SELECT name FROM leaning)))
-    ORDER BY said.position
-"""
 
 
 class LoneSide(Canonical):
@@ -124,11 +114,8 @@ def left_of(
 
     view: the state before. gone: the key ids of the day that is destroyed.
     """
-    connection.execute("CREATE TEMP TABLE leaning (name PRIMARY KEY)")
-    names = dict.fromkeys((*gone, *(name for half in halves for name in _names_of(view, half))))
-    connection.executemany("INSERT INTO leaning VALUES (?)", [(name,) for name in names])
-    rows = [row for row in each(connection, _LEANING) if row[1] not in gone]
-    connection.execute("DROP TABLE leaning")
+    names: list[str | bytes] = [*gone, *(name for half in halves for name in _names_of(view, half))]
+    rows = [row for row in said_table.dependent_entries(connection, names) if row[1] not in gone]
     left: dict[int, list[LoneSide]] = {}
     at = {position for position, *_ in rows}
     for key, record in changes.items():
@@ -163,23 +150,16 @@ def _names_of(view: View, name: str) -> Iterator[str]:
 
 def _stands_since(connection: sqlite3.Connection, half: Half, positions: Collection[int]) -> int:
     """Since which of some entries a half stands as it does: the last that agreed on it, or that it said."""
-    query = (
-        "SELECT position FROM outcome WHERE trade IN (?, ?) AND status = 'MAGR'"
-        " UNION SELECT position FROM said WHERE source = ? ORDER BY position DESC"
-    )
-    last = half.statements[-1].source.raw
-    found = each(connection, query, half.id, half.other, last)
-    return next((position for (position,) in found if position in positions), half.opened)
+    found = outcome_table.agreeing_positions(connection, half.id, half.other, half.statements[-1].source.raw)
+    return next((position for position in found if position in positions), half.opened)
 
 
 def _stood(
     connection: sqlite3.Connection, position: int, digest: str, left: tuple[LoneSide, ...]
 ) -> EntryJudgement:
-    query = "SELECT submission FROM said WHERE position = ?"
-    [(submission,)] = each(connection, query, position)
-    names_terms = _terms(SUBMISSION.validate_json(submission)) is not None
-    rows = each(connection, "SELECT outcome FROM outcome WHERE position = ? ORDER BY rowid", position)
-    outcomes = [OUTCOME.validate_json(text) for (text,) in rows]
+    [submission] = said_table.submissions_at(connection, position)
+    names_terms = _terms(submission) is not None
+    outcomes = outcome_table.outcomes_at(connection, position)
     rules = (p.rule for one in outcomes if isinstance(one, Rejection) for p in one.problems)
     told = (
         ToldStatus(id=one.id, trade=one.trade, status=one.status, terms=None if names_terms else one.terms)
@@ -194,8 +174,7 @@ def _stood(
 def differing(connection: sqlite3.Connection, said: EntryJudgements) -> Iterator[int]:
     """The positions of which somebody says something else than this node, which came to the same there."""
     for one in said.entries:
-        query = "SELECT 1 FROM decided JOIN said USING (position, key_id) WHERE position = ? AND digest = ?"
-        if each(connection, query, one.position, one.digest):
+        if decided_table.has_digest(connection, one.position, one.digest):
             own = _stood(connection, one.position, one.digest, one.left)
             if own != one or any(_is_otherwise(connection, left) for left in one.left):
                 yield one.position
@@ -203,11 +182,8 @@ def differing(connection: sqlite3.Connection, said: EntryJudgements) -> Iterator
 
 def _is_otherwise(connection: sqlite3.Connection, left: LoneSide) -> bool:
     """Whether a side stands alone here, and not as somebody says."""
-    query = (
-        "SELECT json_extract(value, '$.agreed') FROM state"
-        " WHERE key = ? AND json_extract(value, '$.other') IS NULL"
-    )
-    return any(bool(agreed) != left.agreed for (agreed,) in each(connection, query, half_key(left.half)))
+    half = load_record(connection, half_key(left.half))
+    return isinstance(half, Half) and half.other is None and half.agreed != left.agreed
 
 
 def as_it_stood(decision: Decision, entry: Entry, contract: str, stood: EntryJudgement) -> Decision:

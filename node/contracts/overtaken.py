@@ -4,19 +4,10 @@ import sqlite3
 
 from canonical.contracts.facade import Half, half_key
 from canonical.contracts.state import View
-from canonical.result import OUTCOME, AnyOutcome, Receipt, Result, TradeStatus
-from node.store.store import each
+from canonical.result import AnyOutcome, Receipt, Result, TradeStatus
+from node.store import delivery_table, outcome_table
 
 _NAMING_ALL_FUNDS = (TradeStatus.MATCH_AGREED, TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
-_LATER = """
-    SELECT outcome FROM outcome JOIN decided USING (position)
-    WHERE trade IN (?, ?) AND kind = 'result' AND position > ? AND finality IN ('final', ?)
-    ORDER BY position, outcome.rowid
-"""
-_ANSWERED = """
-    SELECT 1 FROM delivery JOIN outcome ON outcome.id = delivery.outcome
-    WHERE source = ? AND delivery.kind = 'result' AND outcome.kind = 'result' LIMIT 1
-"""
 
 
 def remaining_news(connection: sqlite3.Connection, view: View, outcome: AnyOutcome) -> AnyOutcome | None:
@@ -25,10 +16,10 @@ def remaining_news(connection: sqlite3.Connection, view: View, outcome: AnyOutco
     None if they have said all of it. A result names only the funds that have changed.
     """
     if isinstance(outcome, Receipt):
-        return None if each(connection, _ANSWERED, outcome.sources[0].raw) else outcome
+        return None if delivery_table.has_result_for(connection, outcome.sources[0].raw) else outcome
     if not isinstance(outcome, Result):
         return outcome
-    later = _later_results(connection, view, outcome, also="provisional")
+    later = _later_results(connection, view, outcome, provisional=True)
     standing = [one for one in later if _tells_status(one)]
     if not standing:
         return outcome
@@ -48,16 +39,19 @@ def remaining_news(connection: sqlite3.Connection, view: View, outcome: AnyOutco
 
 def latest_final(connection: sqlite3.Connection, view: View, result: Result) -> Result:
     """Return the last final result that tells how a trade stands, from `result` on."""
-    later = [one for one in _later_results(connection, view, result, also="final") if _tells_status(one)]
+    later = [one for one in _later_results(connection, view, result, provisional=False) if _tells_status(one)]
     return later[-1] if later else result
 
 
-def _later_results(connection: sqlite3.Connection, view: View, result: Result, *, also: str) -> list[Result]:
+def _later_results(
+    connection: sqlite3.Connection, view: View, result: Result, *, provisional: bool
+) -> list[Result]:
     """List the later results of a trade, also under the id that it got when its halves were paired."""
     half = view(half_key(result.trade))
     other = half.other if isinstance(half, Half) else None
-    rows = each(connection, _LATER, result.trade, other, result.position, also)
-    return [one for (text,) in rows if isinstance(one := OUTCOME.validate_json(text), Result)]
+    return outcome_table.released_results(
+        connection, result.trade, other, result.position, provisional=provisional
+    )
 
 
 def _tells_status(result: Result) -> bool:

@@ -114,3 +114,15 @@ def _text(record: Canonical | None) -> str | None:
     if record is None:
         return None
     return record.__pydantic_serializer__.to_json(record, exclude_none=True).decode()
+
+
+def load_record(connection: sqlite3.Connection, key: str) -> Canonical | None:
+    """Return the stored record at a key, without any cache."""
+    row = connection.execute(ONE_RECORD, (key,)).fetchone()
+    return RECORDS[row[0]].model_validate_json(row[1]) if row is not None else None
+
+
+def keys_between(connection: sqlite3.Connection, first: str, end: str) -> list[str]:
+    """Return the stored keys from `first` up to, and without, `end`, in order."""
+    query = "SELECT key FROM state WHERE key >= ? AND key < ? ORDER BY key"
+    return [key for (key,) in connection.execute(query, (first, end))]

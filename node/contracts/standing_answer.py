@@ -4,7 +4,6 @@ Clients send again what they are not sure of, such as all messages of a day afte
 The contract does nothing twice and says so. To a client that would read as the rejection of what is agreed.
 """
 
-import json
 import sqlite3
 from functools import partial
 from typing import Any
@@ -23,33 +22,14 @@ from canonical.contracts.state import View, Working
 from canonical.finality import with_finality
 from canonical.message import Message, Role, whole_reference
 from canonical.problems import Rule
-from canonical.result import OUTCOME, AnyOutcome, Rejection, Source
-from canonical.submission import SUBMISSION
+from canonical.result import AnyOutcome, Rejection, Source
 from node.contracts.in_force import in_force_of, in_its_place
 from node.contracts.open_change import with_open_change
 from node.outbound.after_consent import CONSENTS
 from node.outbound.explanations import explainable
 from node.outbound.open_funds import with_open_funds
+from node.store import outcome_table, said_table
 from node.store.internal_errors import raise_error_alarm
-from node.store.store import each
-
-_TOLD = """
-    SELECT outcome, (SELECT finality FROM decided WHERE position = outcome.position) AS finality,
-    position, rowid FROM outcome WHERE id IN (
-        SELECT id FROM outcome WHERE trade = ?1
-        UNION ALL SELECT id FROM outcome WHERE status IN ('CANC', 'CANA')
-        UNION ALL SELECT id FROM outcome WHERE position IN (SELECT position FROM said WHERE source = ?2))
-    AND kind = 'result' AND instr(outcome, ?2) AND finality IN ('final', 'provisional')
-    ORDER BY position DESC, rowid DESC
-"""
-
-_SAID_OF_TRADE = """
-    SELECT submission FROM said WHERE sender = ?2 AND fault IS NULL AND position < ?4 AND position IN (
-        SELECT position FROM outcome WHERE trade IN (
-            SELECT value FROM json_each(?3)
-            UNION SELECT trade FROM outcome JOIN reference USING (position)
-                WHERE reference = ?1 AND sender <> ?2 AND trade IS NOT NULL))
-"""
 
 _ENDS = (AnswerStatus.CANCELLED, AnswerStatus.CANCEL_REFUSED, AnswerStatus.AMEND_REFUSED)
 
@@ -103,17 +83,17 @@ def _is_answered_again(connection: sqlite3.Connection, view: View, rejection: Re
     source = rejection.sources[0]
     if source.kind not in CONSENTS:
         return False
-    [(text, sender)] = each(
-        connection, "SELECT submission, sender FROM said WHERE position = ?", rejection.position
-    )
-    said = SUBMISSION.validate_json(text).messages
+    [submission] = said_table.submissions_at(connection, rejection.position)
+    said = submission.messages
     answered = whole_reference(getattr(said[0], "answers", ""))[0]
     other = Role.BROKER if source.author is Role.INVESTOR else Role.INVESTOR
     named = view(messages_key(relationship(rejection.broker, rejection.investor), other, answered))
     halves = [record.half for record in named.messages] if isinstance(named, Messages) else []
-    trades = json.dumps([*halves, *(_trade(view, half) for half in halves)])
-    earlier = each(connection, _SAID_OF_TRADE, answered, sender, trades, rejection.position)
-    return any(_words(SUBMISSION.validate_json(text).messages) == _words(said) for (text,) in earlier)
+    trades = [*halves, *(_trade(view, half) for half in halves)]
+    earlier = said_table.earlier_submissions(
+        connection, submission.sender, trades, answered, rejection.position
+    )
+    return any(_words(one.messages) == _words(said) for one in earlier)
 
 
 def _words(messages: tuple[Message, ...]) -> list[dict[str, Any]]:
@@ -139,8 +119,10 @@ def _last_told(
     connection: sqlite3.Connection, view: View, record: MessageRecord, network: str
 ) -> Answer | None:
     """The last answer to a message that was released."""
-    for text, finality, *_ in each(connection, _TOLD, _trade(view, record.half), record.source.raw):
-        outcome = explainable(OUTCOME.validate_json(text), partial(raise_error_alarm, connection))
+    for stored, finality in outcome_table.released_naming(
+        connection, _trade(view, record.half), record.source.raw
+    ):
+        outcome = explainable(stored, partial(raise_error_alarm, connection))
         told = with_open_change(view, outcome)
         for answer in answers(told, record.source.author, network=network):
             if _same(record.source) in map(_same, answer.to):

@@ -16,7 +16,6 @@ from typing import Any
 import structlog
 
 from node.contracts.deferral import deferred_shreds
-from node.contracts.results import waiting_for_the_other_side
 from node.keys.keyring import KeyRing
 from node.ledger.entry import ActEntry, DayKeysEntry
 from node.network.act import Installed, encode_act
@@ -27,6 +26,7 @@ from node.replica.application import Handlers, entries_archived
 from node.replica.reminders import Reminders
 from node.settlement.silent_custodians import tell_silent_custodians
 from node.sheets.kept import delete_expired_uploads, delete_uploads
+from node.store.decided_table import waiting_for_the_other_side
 from node.store.store import Job, Result, Store
 
 AGAIN = 0.1  # of the pace, while a deadline is being told

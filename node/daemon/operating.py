@@ -21,11 +21,11 @@ from node.daemon.retrying import Retrying
 from node.inbound.client_changes import Serving
 from node.inspection.heartbeat import OperatorAction
 from node.keys.keyring import KeyRing
-from node.outbound.sending import queue_again
 from node.replica.application import Handlers
 from node.replica.replica import Replica
 from node.setup.data_folder import is_running
 from node.setup.settings import NodeSettings
+from node.store.delivery_table import queue_again
 from node.store.sealed_days import SealedDayError
 from node.store.store import Store
 

@@ -8,8 +8,7 @@ Nothing of it is kept but the files themselves: a node that ends in the middle r
 """
 
 import asyncio
-import sqlite3
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -44,7 +43,7 @@ from node.register.register import Register
 from node.setup.people_files import people_beside
 from node.setup.settings import ClientSettings, NodeSettings, SettingsError, client_in, load_settings
 from node.setup.toml_folder import hidden
-from node.store.store import each
+from node.store import delivery_table
 
 log = structlog.get_logger(__name__)
 
@@ -174,7 +173,7 @@ class Reloading:
         read.mistakes.extend(await self._serving.prepare(read.clients))
         if read.settings is None or read.mistakes:
             return read, await asyncio.to_thread(self._removed_people)
-        waiting = self._serving.store.read(_waiting)
+        waiting = self._serving.store.read(delivery_table.count_waiting)
         changed = {file for file, digest in read.files.items() if self._files.get(file, digest) != digest}
         return read, [
             *client_differences(before, read.clients, waiting),
@@ -252,12 +251,6 @@ class Reloading:
 def _way_in(client: Client) -> tuple[object, ...]:
     settings = client.settings
     return settings.link, settings.format, settings.institution
-
-
-def _waiting(connection: sqlite3.Connection) -> Mapping[str, int]:
-    """How many deliveries wait for each client."""
-    query = "SELECT client, COUNT(*) FROM delivery WHERE delivered IS NULL GROUP BY client"
-    return dict(each(connection, query))
 
 
 def _outcome(read: _Read, changes: list[Difference]) -> Outcome:

@@ -18,8 +18,8 @@ from node.fix.readable import ReadableMessage, readable
 from node.fix.secrets import without_passwords
 from node.inspection.trace_parts import readable as one_line
 from node.inspection.view import View
-from node.outbound.silent_backups import HELD_BACK
 from node.register.ledger_time import moment
+from node.store import delivery_table, raw_table
 
 _SOH = b"\x01"
 _AGAIN_MAX = 24 * 3_600_000_000  # microseconds: what was queued earlier is seldom delivered again
@@ -30,15 +30,6 @@ class Direction(StrEnum):
 
     IN = "in"
     OUT = "out"
-
-
-# Time, when it was queued, whether it still waits for the client, name, bytes; the latest first.
-_QUERIES = {
-    Direction.IN: "SELECT received, received, 0, 'raw:' || id, bytes FROM raw WHERE client = ?"
-    " ORDER BY id DESC",
-    Direction.OUT: "SELECT coalesce(delivered, queued), queued, delivered IS NULL, id, bytes FROM delivery"  # noqa: S608 - a constant
-    f" WHERE client = ? AND NOT {HELD_BACK} ORDER BY number DESC",
-}
 
 
 class LoggedMessage(PrintedModel):
@@ -97,8 +88,8 @@ class _StoredMessage(NamedTuple):
 def _rows(view: View, client: FixClient, direction: Direction, wanted: Wanted) -> Iterator[_StoredMessage]:
     """The latest first. Read one by one: a message may be a megabyte long."""
     since = _microseconds(wanted.since) if wanted.since else 0
-    rows = view.connection.execute(_QUERIES[direction], (client.settings.name,))
-    for time, queued, waits, name, raw in rows:
+    newest_first = raw_table.newest_first if direction is Direction.IN else delivery_table.newest_first
+    for time, queued, waits, name, raw in newest_first(view.connection, client.settings.name):
         if time >= since:
             yield _StoredMessage(time, queued, direction, bool(waits), name, raw)
         elif queued < since - _AGAIN_MAX:

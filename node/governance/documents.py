@@ -19,7 +19,7 @@ from node.replica.replica import head
 from node.rules.document import RulesDocument
 from node.rules.needed_version import version_missing
 from node.sealing.document import Document, seal_document
-from node.sealing.documents import lasting_readers, rules_in, stored_document
+from node.sealing.documents import has_document, lasting_readers, rules_in, stored_document
 from node.setup.cards import SetupError
 from node.setup.key_protection import protection
 
@@ -39,8 +39,7 @@ def document_entries(view: View, act: Act, document: Document | None) -> list[Do
         return []
     register = stored_register(view.connection, view.network)
     is_served = bool(register.served_by(view.settings.sp) & {act.broker, act.investor})
-    query = "SELECT 1 FROM document WHERE id = ?"
-    if view.connection.execute(query, (bytes.fromhex(act.document),)).fetchone() is not None:
+    if has_document(view.connection, bytes.fromhex(act.document)):
         return []
     if document is None:
         if is_served:

@@ -6,27 +6,19 @@ the current business day once more, and of earlier days what came after its last
 
 import sqlite3
 
-from node.store.store import keep_setting, setting
+from node.store import delivery_table
+from node.store.store import drop_setting, keep_setting, setting
 
-TOLD_AGAIN = "IFNULL((SELECT CAST(value AS INTEGER) FROM setting WHERE name = 'told again'), 0)"
-"""The last delivery that a client may have had from the lost node, in SQL."""
 _TOLD = "told before"  # a setting: the last delivery that a predecessor has certainly made
-# What the ledger has given; what the node itself has refused meanwhile went out at once.
-_RELEASE = """
-    UPDATE delivery SET delivered = NULL
-    WHERE number > ? AND delivered = queued AND (kind = 'copy' OR outcome <> '')
-"""
 
 
 def told_by_now(connection: sqlite3.Connection) -> None:
     """A block of an earlier day shows that its node was there: it has told all that came before."""
-    (last,) = connection.execute("SELECT COALESCE(MAX(number), 0) FROM delivery").fetchone()
-    keep_setting(connection, _TOLD, str(last))
+    keep_setting(connection, _TOLD, str(delivery_table.last_number(connection)))
 
 
 def tell_the_rest(connection: sqlite3.Connection) -> None:
     """Have clients hear what they may not have heard."""
-    connection.execute(_RELEASE, (int(setting(connection, _TOLD) or 0),))
-    connection.execute("DELETE FROM setting WHERE name = ?", (_TOLD,))
-    (last,) = connection.execute("SELECT COALESCE(MAX(number), 0) FROM delivery").fetchone()
-    keep_setting(connection, "told again", str(last))
+    delivery_table.release_restored(connection, int(setting(connection, _TOLD) or 0))
+    drop_setting(connection, _TOLD)
+    keep_setting(connection, delivery_table.REPEATED_UPTO, str(delivery_table.last_number(connection)))

@@ -8,16 +8,11 @@ from pydantic import ValidationError
 
 from adapters.mapping.paths import Tree
 from canonical.message import Message
-from canonical.submission import SUBMISSION, Submission
+from canonical.submission import Submission
 from canonical.trade import BlockFigures
 from node.history.on_its_way import waiting_with
-from node.store.store import each
+from node.store import said_table
 
-_SAID = (
-    "SELECT submission, position FROM said WHERE position IN ("
-    "SELECT position FROM reference WHERE reference = ? AND sender = ?)"
-    " AND fault IS NULL ORDER BY position DESC"
-)
 _LISTS = ("allocations", "funds")
 
 
@@ -43,8 +38,8 @@ def said_on_ledger(
     connection: sqlite3.Connection, reference: str, sender: str, like: Message | None = None
 ) -> Iterator[tuple[Message, ...]]:
     """The same of what has its place on the ledger."""
-    rows = each(connection, _SAID, reference, sender)
-    yield from _between(like, (SUBMISSION.validate_json(text).messages for text, _ in rows))
+    found = said_table.submissions_with(connection, reference, sender)
+    yield from _between(like, (one.messages for one in found))
 
 
 def waits_as(connection: sqlite3.Connection, reference: str, sender: str) -> Iterator[Message]:

@@ -5,14 +5,15 @@ the ledger's past cannot be read, because keys are lost or a day was destroyed. 
 who has sent its messages, as text: the author's store may be lost later.
 """
 
-import hashlib
 import json
 import re
 import sqlite3
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from enum import StrEnum
 from typing import Any
 
+from node.store import part_table, raw_table
+from node.store.destroyed_rows import destroy
 from node.store.store import each
 
 _OF_SOURCES = """
@@ -25,8 +26,6 @@ _PARTS = """
     FROM json_each(?) CROSS JOIN submission LEFT JOIN raw ON raw.id = raw
     WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = +value
 """
-# An arrival whose bytes are lost is kept without any: what follows from it still belongs together.
-NOTHING = hashlib.sha256(b"").hexdigest()
 
 
 class Fate(StrEnum):
@@ -96,10 +95,6 @@ _LEFT_HERE = """
 _PARTS_OF_LOST = """
     SELECT source, client FROM submission WHERE fate IN ('part', '')
     AND (json_extract(echo, '$."@whole"'), client) IN (SELECT source, client FROM lost)
-"""
-_READ_AGAIN = """
-    UPDATE raw SET state = 'stored' WHERE state = 'ordered' AND sealed_key IS NULL AND id IN (
-        SELECT raw FROM submission WHERE (source, client) IN (SELECT source, client FROM lost))
 """
 _FORGET = """
     DELETE FROM submission WHERE (source, client) IN (SELECT source, client FROM lost)
@@ -177,14 +172,10 @@ def belong(
     )
 
 
-def landed(connection: sqlite3.Connection, rows: Collection[int]) -> None:
-    """What these rows of the outbox said is on the ledger: they are taken out of it."""
-    query = "DELETE FROM outbox WHERE id IN (SELECT value FROM json_each(?)) RETURNING kind, body"
-    said = each(connection, query, json.dumps(list(rows)))
-    connection.executemany(
-        "UPDATE submission SET fate = 'ordered' WHERE source = ?",
-        [(source_of(body),) for kind, body in said if kind == "submission"],
-    )
+def mark_ordered(connection: sqlite3.Connection, submissions: Iterable[bytes]) -> None:
+    """Record that submissions, given in canonical bytes, are on the ledger."""
+    rows = [(source_of(one),) for one in submissions]
+    connection.executemany("UPDATE submission SET fate = 'ordered' WHERE source = ?", rows)
 
 
 def source_of(submission: bytes) -> str:
@@ -205,7 +196,7 @@ def read_lost_again(connection: sqlite3.Connection) -> None:
     """Have what was lost on its way to the ledger read again, and nothing else of its arrivals."""
     connection.execute(f"CREATE TEMP TABLE lost AS {_LOST}")
     connection.execute(f"INSERT INTO lost {_PARTS_OF_LOST}")
-    connection.execute(_READ_AGAIN)
+    raw_table.read_lost_again(connection)
     connection.execute(_FORGET)
     connection.execute("DROP TABLE lost")
 
@@ -246,10 +237,14 @@ def origins_of(
 def keep_origins(connection: sqlite3.Connection, origins: bytes, at: int) -> None:
     """Note what `origins_of` told, as far as it is not known. at: when the messages were put in order."""
     for source, client, mapping, echo, origin in json.loads(origins):
-        raw = _arrival(connection, client, origin or f"{at}:{source}", at)
+        name = origin or f"{at}:{source}"
+        raw_table.insert(connection, client, name, at, raw_table.NOTHING, b"", state="ordered")
+        raw = raw_table.find(connection, client, name)
+        assert raw is not None, "it was just stored"
         if WHOLE in echo:
             belong(connection, mapping, [(source, client, raw)], echo[WHOLE])
-            _let_go(connection, raw, source)
+            part_table.drop_ordered(connection, raw, source)
+            raw_table.release_held(connection, "ordered", raw)
             continue
         connection.execute(
             "INSERT INTO submission (source, client, mapping, echo, raw, fate) VALUES (?, ?, ?, ?, ?, ?)"
@@ -258,23 +253,34 @@ def keep_origins(connection: sqlite3.Connection, origins: bytes, at: int) -> Non
         )
 
 
-def _arrival(connection: sqlite3.Connection, client: str, origin: str, at: int) -> int:
-    connection.execute(
-        "INSERT INTO raw (client, origin, received, digest, bytes, state) VALUES (?, ?, ?, ?, x'', 'ordered')"
-        " ON CONFLICT (client, origin) DO NOTHING",
-        (client, origin, at, NOTHING),
-    )
-    ((number,),) = each(connection, "SELECT id FROM raw WHERE client = ? AND origin = ?", client, origin)
-    return int(number)
+def senders_of(connection: sqlite3.Connection, source: str) -> dict[str, tuple[str, str]]:
+    """Return the mapping and echo of a message, for each client that has sent it to this node."""
+    rows = each(connection, "SELECT client, mapping, echo FROM submission WHERE source = ?", source)
+    return {client: (mapping, echo) for client, mapping, echo in rows}
 
 
-def _let_go(connection: sqlite3.Connection, raw: int, source: str) -> None:
-    """Hold a part no longer that an older store still holds: the others have come since."""
-    held = each(
-        connection, "SELECT part.rowid, item, digest FROM part JOIN raw ON raw.id = raw WHERE raw = ?", raw
-    )
-    for number, item, digest in held:
-        if source in (digest, hashlib.sha256(f"{digest}/{item}".encode()).hexdigest()):
-            connection.execute("DELETE FROM part WHERE rowid = ?", (number,))
-    is_released = "state = 'held' AND id NOT IN (SELECT raw FROM part)"
-    connection.execute(f"UPDATE raw SET state = 'ordered' WHERE id = ? AND {is_released}", (raw,))  # noqa: S608 - as above
+def is_processed(connection: sqlite3.Connection, source: str, client: str) -> bool:
+    """Return whether a client's message is known and came to more than an answer by this node alone."""
+    query = "SELECT 1 FROM submission WHERE source = ? AND client = ? AND fate <> ?"
+    return bool(each(connection, query, source, client, Fate.ANSWERED))
+
+
+def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
+    """Move a client's messages to another client name."""
+    connection.execute("UPDATE submission SET client = ? WHERE client = ?", (new, old))
+
+
+def list_destroyed_parts(connection: sqlite3.Connection) -> None:
+    """Add to the temporary table `gone` the parts of the messages that it lists."""
+    query = """INSERT INTO gone SELECT NULL, source FROM submission
+        WHERE instr(echo, ?) AND json_extract(echo, ?) IN (SELECT source FROM gone)"""
+    connection.execute(query, (WHOLE, f'$."{WHOLE}"'))
+
+
+def delete_destroyed(connection: sqlite3.Connection) -> None:
+    """Delete the messages listed in `gone`, and the arrivals that held nothing else."""
+    arrivals = "SELECT raw FROM submission WHERE source IN (SELECT source FROM gone)"
+    connection.execute(f"CREATE TEMP TABLE gone_raw AS {arrivals}")
+    destroy(connection, "submission", "DELETE FROM submission WHERE source IN (SELECT source FROM gone)")
+    raw_table.delete_destroyed(connection)
+    connection.execute("DROP TABLE gone_raw")

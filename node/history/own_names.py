@@ -3,13 +3,7 @@
 import sqlite3
 from collections.abc import Iterable
 
-_EARLIER = """
-    SELECT source.value ->> '$.reference'
-    FROM outcome JOIN json_each(outcome.outcome, '$.block.sources') AS source
-    WHERE trade = ? AND outcome.kind = 'result' AND source.value ->> '$.author' = ?
-        AND source.value ->> '$.reference' <> source.value ->> '$.raw'
-    ORDER BY position DESC LIMIT 1
-"""
+from node.store import outcome_table
 
 
 def own_names(
@@ -23,4 +17,4 @@ def own_names(
     named = dict.fromkeys(reference for reference, digest in every if reference != digest)
     if named or not every:
         return list(named)
-    return [name for (name,) in connection.execute(_EARLIER, (trade, author))]
+    return outcome_table.last_block_reference(connection, trade, author)

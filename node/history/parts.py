@@ -10,17 +10,11 @@ from collections.abc import Iterator
 from canonical.answer import Parts
 from canonical.identifiers import FundAccount
 from canonical.message import Kind, Role
-from canonical.result import OUTCOME, FundState, Result, Status, TradeStatus
-from node.store.store import each
+from canonical.result import FundState, Result, Status, TradeStatus
+from node.store import outcome_table, said_table
 
 _OPEN = (TradeStatus.PENDING, TradeStatus.MISMATCHED)
 _STATES_BLOCK = (Kind.EXECUTION_NOTICE, Kind.ALLOCATION_INSTRUCTION)
-_NAMED = """
-    SELECT DISTINCT json_extract(fund.value, '$.account')
-    FROM said, json_each(said.submission, '$.messages') AS message,
-        json_each(COALESCE(message.value -> '$.allocations', message.value -> '$.funds')) AS fund
-    WHERE said.source = ? AND said.fault IS NULL
-"""
 
 
 def parts_of(connection: sqlite3.Connection, result: Result, role: Role) -> Parts:
@@ -36,7 +30,7 @@ def parts_of(connection: sqlite3.Connection, result: Result, role: Role) -> Part
     raws = dict.fromkeys(source.raw for source in compared)
     if len(raws) == 1 and result.allocated is None:
         return {}
-    named = {raw: frozenset(row[0] for row in each(connection, _NAMED, raw)) for raw in raws}
+    named = {raw: said_table.accounts_of(connection, raw) for raw in raws}
     of_all = frozenset[str]().union(*named.values())
     is_split_in_part = result.allocated is not None and role is Role.INVESTOR
     own = dict.fromkeys(source.raw for source in compared if source.author is role)
@@ -59,7 +53,7 @@ def _has_lost_a_fund(connection: sqlite3.Connection, result: Result, raw: str, n
 
 def _block_differed(connection: sqlite3.Connection, result: Result) -> bool:
     """Whether all have heard last that the block differs: then each is to hear how it stands without that."""
-    before = _before(connection, result)
+    before = outcome_table.previous_result(connection, result)
     return before is not None and before.block.status is Status.MISMATCHED
 
 
@@ -67,22 +61,8 @@ def _last_told(connection: sqlite3.Connection, result: Result, named: frozenset[
     """How funds stand of which `result` says nothing."""
     missing = {FundAccount.model_validate_json(text) for text in named}
     missing -= {fund.account for fund in result.funds}
-    earlier = _before(connection, result)
+    earlier = outcome_table.previous_result(connection, result)
     while missing and earlier is not None:
         yield from (fund for fund in earlier.funds if fund.account in missing)
         missing -= {fund.account for fund in earlier.funds}
-        earlier = _before(connection, earlier)
-
-
-def _before(connection: sqlite3.Connection, result: Result) -> Result | None:
-    """What was told of the trade last."""
-    rows = each(
-        connection,
-        "SELECT outcome FROM outcome WHERE trade = ? AND kind = 'result' AND position < ?"
-        " ORDER BY position DESC LIMIT 1",
-        result.trade,
-        result.position,
-    )
-    found = OUTCOME.validate_json(rows[0][0]) if rows else None
-    assert found is None or isinstance(found, Result), "as asked for"
-    return found
+        earlier = outcome_table.previous_result(connection, earlier)

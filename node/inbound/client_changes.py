@@ -18,11 +18,14 @@ import structlog
 
 from adapters.catalog import LINKS
 from adapters.link import Changeable, Link, LinkSettings
+from node.clients import refusal_log
 from node.clients.client import Client
+from node.history import fate
 from node.inbound.intake import Inbound
 from node.outbound.deliveries import Deliveries
 from node.outbound.sending import Outbound
 from node.setup.settings import NodeSettings
+from node.store import delivery_table, part_table, raw_table, set_aside
 from node.store.store import Store, keep_setting, setting
 
 Clients = dict[str, Client]
@@ -101,7 +104,6 @@ def _settings_of(kind: str, clients: Clients) -> dict[str, LinkSettings]:
     return {name: link for name, link in links.items() if link.kind == kind}
 
 
-_TABLES = ("raw", "part", "submission", "delivery", "unwritten", "refused", "set_aside")
 _WHOSE = "client/"
 
 log = structlog.get_logger(__name__)
@@ -121,5 +123,5 @@ def part_from_others(connection: sqlite3.Connection, clients: Mapping[str, Clien
 
 
 def _rename(connection: sqlite3.Connection, old: str, new: str) -> None:
-    for table in _TABLES:
-        connection.execute(f"UPDATE {table} SET client = ? WHERE client = ?", (new, old))  # noqa: S608 - our own words
+    for owner in (raw_table, part_table, fate, delivery_table, refusal_log, set_aside):
+        owner.rename_client(connection, old, new)

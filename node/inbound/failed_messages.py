@@ -2,7 +2,7 @@
 
 import sqlite3
 from collections.abc import Collection, Iterator, Sequence
-from contextlib import closing, suppress
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 from adapters.format import Decoded
@@ -13,12 +13,11 @@ from canonical.submission import Submission
 from node.clients.client import Client
 from node.clients.parsing import Item, Parser, Ready, UnresolvedMessage, refuse_valid_message, sources_in
 from node.clients.refusals import DirectReply, refusal
-from node.history.fate import Fate
+from node.history.fate import is_processed
 from node.inbound.plain import Plain
-from node.inbound.stored import StoredArrival
-from node.store.sealed_days import SealedDays
+from node.store import raw_table, said_table
+from node.store.raw_table import StoredArrival
 from node.store.set_aside import WorkItem, WorkKind, find_state, list_queued, mark_queued, remove
-from node.store.store import each
 
 INTERNAL_ERROR: Final = Problem(
     field="message",
@@ -39,14 +38,6 @@ SUPERSEDED: Final = Problem(
 _WHOLE_ARRIVAL: Final = "all"
 
 _NAMING: Final = ("reference", "replaces", "cancels")
-_ON_LEDGER_LATER: Final = """
-    SELECT 1 FROM reference JOIN said USING (position) JOIN submission USING (source)
-    WHERE reference.reference = ? AND reference.sender = ? AND submission.raw > ? LIMIT 1
-"""
-_MENTIONING: Final = """
-    SELECT id, digest, bytes FROM raw WHERE id >= ?1 AND +client = ?2
-    AND (id = ?1 OR state <> 'stored') AND instr(bytes, ?3) ORDER BY id
-"""
 
 
 class FailedMessage(NamedTuple):
@@ -114,16 +105,10 @@ def work_item(client: Client, raw: int, failed: FailedMessage) -> WorkItem:
 
 def queue_retry(connection: sqlite3.Connection, item: WorkItem) -> None:
     """Have a message that was set aside read again, unless the same bytes have been processed since."""
-    query = "SELECT 1 FROM submission WHERE source = ? AND client = ? AND fate <> ?"
-    if each(connection, query, item.source, item.client, Fate.ANSWERED):
+    if is_processed(connection, item.source, item.client):
         remove(connection, item)
         return
-    raw = _arrival_of(item)
-    for (key,) in each(connection, "SELECT sealed_key FROM raw WHERE id = ? AND sealed_key IS NOT NULL", raw):
-        with closing(SealedDays(connection)) as days:
-            row = (days.content("raw", raw, key), raw)
-        connection.execute("UPDATE raw SET bytes = ?, sealed_key = NULL WHERE id = ?", row)
-    connection.execute("UPDATE raw SET state = 'stored' WHERE id = ?", (raw,))
+    raw_table.read_again(connection, _arrival_of(item))
     mark_queued(connection, item)
 
 
@@ -151,9 +136,9 @@ def is_superseded(
     retried: the sources of arrival `raw` that are retried with it; None stands for all.
     """
     reference, is_later = submission.messages[0].reference, False
-    if each(connection, _ON_LEDGER_LATER, reference, submission.sender, raw):
+    if said_table.has_reference_after(connection, reference, submission.sender, raw):
         return True
-    for number, digest, content in each(connection, _MENTIONING, raw, client.name, reference.encode()):
+    for number, digest, content in raw_table.containing(connection, client.name, reference.encode(), raw):
         for decoded, source in sources_in(client, digest, content):
             if number == raw and (retried is None or source in retried or not is_later):
                 is_later = is_later or source == submission.source

@@ -30,6 +30,17 @@ from node.history.fate import belong
 from node.history.said_elsewhere import fund_corrected
 from node.inbound.multipart import (
     DecodedParts,
+    lacking,
+    missing,
+    next_place,
+    place_of_part,
+    source_of_parts,
+    uncounted_place,
+)
+from node.inbound.steps.adding_up import with_summed_block
+from node.inbound.steps.block_names import adds_missing_funds
+from node.publishing.outbox import canonical_form
+from node.store.part_table import (
     Group,
     HeldPart,
     awaits_head,
@@ -39,18 +50,9 @@ from node.inbound.multipart import (
     held_of,
     hold,
     is_whole,
-    lacking,
-    missing,
-    next_place,
-    place_of_part,
     refuse_head,
-    source_of_parts,
-    uncounted_place,
     waiting_since,
 )
-from node.inbound.steps.adding_up import with_summed_block
-from node.inbound.steps.block_names import adds_missing_funds
-from node.publishing.outbox import canonical_form
 
 HEAD_SECONDS = 2.0  # that funds wait for a message about their block, which most clients send with them
 

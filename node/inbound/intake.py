@@ -29,7 +29,7 @@ from node.clients.parsing import (
     reference_of,
 )
 from node.clients.refusals import DirectReply
-from node.history.fate import NOTHING, Fate
+from node.history.fate import Fate
 from node.inbound.failed_messages import (
     read_one_by_one,
 )
@@ -37,23 +37,17 @@ from node.inbound.large_files import LargeFiles
 from node.inbound.processing import MessageProcessor, ReadItem, note_item
 from node.inbound.reader import Arrived, Said
 from node.inbound.reading_beside import ReadingBeside
-from node.inbound.stored import StoredArrival, is_unread, last_raw, next_messages, unserved
 from node.outbound.deliveries import Deliveries
 from node.publishing.outbox import OwnSubmissions
+from node.store import delivery_table, raw_table
 from node.store.internal_errors import raise_error_alarm, raise_if_fatal
+from node.store.raw_table import StoredArrival, is_unread, last_raw, next_messages, unserved
 from node.store.set_aside import list_queued
-from node.store.store import OneStatement, Store
+from node.store.store import Store
 
 LOOK_SECONDS = 0.5  # between looks at messages that wait for others
 WORKED_OFF_LOOK_SECONDS = 0.05
 
-_ARRIVED = (
-    "INSERT INTO raw (client, origin, received, digest, bytes, state)"
-    " VALUES (?, ?, ?, ?, ?, 'stored') ON CONFLICT (client, origin) DO UPDATE"
-    " SET digest = excluded.digest, bytes = excluded.bytes, state = 'stored'"
-    # Its bytes were lost: what of it is on the ledger is not said again.
-    " WHERE raw.state = 'ordered' AND raw.digest = ? AND excluded.digest <> ?"
-)
 
 log = structlog.get_logger(__name__)
 
@@ -93,7 +87,7 @@ class Inbound:
         digest = hashlib.sha256(arrival.raw).hexdigest()
         now = time.time_ns() // 1000
         values = (arrival.client, arrival.origin or f"{now}:{digest}", now, digest, arrival.raw)
-        await self._store.write(OneStatement(_ARRIVED, (*values, NOTHING, NOTHING)))
+        await self._store.write(raw_table.receive_job(*values))
         self._arrived.set()
 
     async def refused_by_engine(self, client: str, raw: bytes, reject: bytes) -> None:
@@ -105,18 +99,12 @@ class Inbound:
         )
 
         def job(connection: sqlite3.Connection) -> None:
-            cursor = connection.execute(
-                "INSERT INTO raw (client, origin, received, digest, bytes, state)"
-                " VALUES (?, ?, ?, ?, ?, 'answered')",
-                (client, f"engine:{now}:{digest}", now, digest, raw),
-            )
-            connection.execute(
-                "INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued, delivered)"
-                " VALUES (?, ?, 'refusal', '', 'refused', ?, ?, ?, ?)",
-                (f"engine-{cursor.lastrowid}", client, digest, reject, now, now),
-            )
-            assert cursor.lastrowid is not None
-            kept = replace(arrival, id=cursor.lastrowid)
+            origin = f"engine:{now}:{digest}"
+            number = raw_table.insert(connection, client, origin, now, digest, raw, state="answered")
+            assert number is not None, "the origin is new: it has the time in it"
+            reply = (f"engine-{number}", client, "refusal", "", "refused", digest, reject, now, now)
+            delivery_table.insert(connection, reply)
+            kept = replace(arrival, id=number)
             for item in items:
                 if isinstance(item, Ready | DirectReply):
                     note_item(connection, kept, item, Fate.ANSWERED, reference_of(item))
@@ -158,15 +146,11 @@ class Inbound:
         item = self._parser().unread(self._clients[client], digest, *problems)
 
         def job(connection: sqlite3.Connection) -> None:
-            cursor = connection.execute(
-                "INSERT INTO raw (client, origin, received, digest, bytes, state)"
-                " VALUES (?, ?, ?, ?, ?, 'answered') ON CONFLICT (client, origin) DO NOTHING",
-                (client, f"unread:{origin}", now, digest, raw),
+            number = raw_table.insert(
+                connection, client, f"unread:{origin}", now, digest, raw, state="answered"
             )
-            if cursor.rowcount:
-                assert cursor.lastrowid is not None
-                kept = StoredArrival(cursor.lastrowid, client, digest, raw)
-                self._processor.keep_item(connection, kept, 0, item)
+            if number is not None:
+                self._processor.keep_item(connection, StoredArrival(number, client, digest, raw), 0, item)
 
         await self._store.write(job)
         self._changed.set()

@@ -19,8 +19,10 @@ from adapters.sections import Section, Survey, packed
 from node.base.freed_memory import give_back_freed_memory
 from node.base.printed import PrintedModel
 from node.clients.client import Client
+from node.publishing.outbox import has_more_than
+from node.store import raw_table
 from node.store.file import CACHE_KIB
-from node.store.store import Store, each, keep_setting
+from node.store.store import Store, drop_setting, keep_setting, settings_matching
 
 OUTBOX_MAX = 400
 """How many entries of a client wait for the ledger at most before the next section of its file is read."""
@@ -56,7 +58,7 @@ class LargeFiles:
         try:
             for section in survey.sections:
                 await self._take(client, large, section, survey.rows)
-            while self._store.read(partial(_is_unread, client=client.name)):  # noqa: ASYNC110 - as below
+            while self._store.read(partial(raw_table.is_unread, client=client.name)):  # noqa: ASYNC110 - as below
                 await asyncio.sleep(LOOK_SECONDS)
         except OSError:
             await self.forget(client.name)
@@ -85,33 +87,24 @@ class LargeFiles:
 
 def files_being_read(connection: sqlite3.Connection) -> list[FileProgress]:
     """How far large files are."""
-    rows = each(connection, "SELECT value FROM setting WHERE name GLOB ? ORDER BY name", f"{_PROGRESS}*")
-    return [FileProgress.model_validate_json(value) for (value,) in rows]
+    stored = settings_matching(connection, f"{_PROGRESS}*")
+    return [FileProgress.model_validate_json(value) for value in stored.values()]
 
 
 def _is_stored(connection: sqlite3.Connection, client: str, origin: str) -> bool:
-    return bool(each(connection, "SELECT 1 FROM raw WHERE client = ? AND origin = ?", client, origin))
-
-
-def _is_unread(connection: sqlite3.Connection, client: str) -> bool:
-    """Whether something that this client has sent waits to be read."""
-    return bool(each(connection, "SELECT 1 FROM raw WHERE state = 'stored' AND +client = ? LIMIT 1", client))
+    return raw_table.find(connection, client, origin) is not None
 
 
 def _is_busy(connection: sqlite3.Connection, client: Client) -> bool:
     """Whether the node has enough to do with what this client has sent: it reads one and has the next."""
-    unread = "SELECT 1 FROM raw WHERE state = 'stored' AND +client = ? LIMIT 1 OFFSET 1"
-    if each(connection, unread, client.name):
+    if raw_table.is_unread(connection, client.name, more_than=1):
         return True
-    waiting = "SELECT 1 FROM outbox WHERE sender = ? LIMIT 1 OFFSET ?"
-    return bool(each(connection, waiting, client.institution.lei, OUTBOX_MAX))
+    return has_more_than(connection, client.institution.lei, OUTBOX_MAX)
 
 
 def _keep(connection: sqlite3.Connection, origin: str, raw: bytes, told: FileProgress) -> None:
-    connection.execute(
-        "INSERT INTO raw (client, origin, received, digest, bytes, state) VALUES (?, ?, ?, ?, ?, 'stored')",
-        (told.client, origin, time.time_ns() // 1000, hashlib.sha256(raw).hexdigest(), raw),
-    )
+    now, digest = time.time_ns() // 1000, hashlib.sha256(raw).hexdigest()
+    raw_table.insert(connection, told.client, origin, now, digest, raw, state="stored")
     keep_setting(connection, f"{_PROGRESS}{told.client}", told.model_dump_json())
     connection.execute(f"PRAGMA cache_size = -{CACHE_KIB_MEANWHILE}")
     connection.execute("PRAGMA shrink_memory")  # what is in the cache is hardly asked for again
@@ -119,4 +112,5 @@ def _keep(connection: sqlite3.Connection, origin: str, raw: bytes, told: FilePro
 
 def _forget(connection: sqlite3.Connection, client: str) -> None:
     connection.execute(f"PRAGMA cache_size = -{CACHE_KIB}")
-    connection.execute("DELETE FROM setting WHERE name GLOB ?", (f"{_PROGRESS}{client}",))
+    for name in settings_matching(connection, f"{_PROGRESS}{client}"):
+        drop_setting(connection, name)

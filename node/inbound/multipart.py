@@ -1,60 +1,21 @@
 """Messages that are said by several native ones: each part is held in the store until all have come."""
 
 import hashlib
-import json
 import sqlite3
-from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Sequence
 
 from adapters.format import Decoded
 from adapters.mapping.parts import is_head
 from adapters.mapping.rules import PartsRule
 from node.clients.client import Client
 from node.clients.parsing import UnresolvedMessage, sources_in, text_at
-from node.store.store import each
+from node.store import raw_table
+from node.store.part_table import PARTS_MAX, Group, HeldPart, PartPlace, awaits_head, held_of
 
-PARTS_MAX = 1_000
 _DIGITS_MAX = len(str(PARTS_MAX))
 HELD, ANSWERED = "held", "answered"
 KEPT_BYTES_MAX = 1_000_000
 """Of messages whose parts stay decoded while they wait: in memory they take some twenty times as much."""
-
-Group = tuple[str, str, str]
-"""What all parts of a message have alike: the client, the mapping that reads them, and their common name."""
-
-
-@dataclass(frozen=True, slots=True)
-class PartPlace:
-    """Where a part belongs.
-
-    key: what all parts of a message share. number: 0 for the head. total: of the parts beside the head.
-    """
-
-    client: str
-    mapping: str
-    key: str
-    number: int
-    total: int
-
-    @property
-    def group(self) -> Group:
-        """What it has in common with the others."""
-        return self.client, self.mapping, self.key
-
-
-@dataclass(frozen=True, slots=True)
-class HeldPart:
-    """A part in the store: message `item` of raw message `raw`, whose digest is this.
-
-    reference: what it calls itself; empty where it does not.
-    """
-
-    number: int
-    total: int
-    raw: int
-    item: int
-    reference: str
-    digest: str
 
 
 class DecodedParts:
@@ -67,8 +28,7 @@ class DecodedParts:
         self, connection: sqlite3.Connection, client: Client, raw: int, item: int, part: UnresolvedMessage
     ) -> None:
         """Keep message `item` of raw message `raw`."""
-        (size,) = connection.execute("SELECT length(bytes) FROM raw WHERE id = ?", (raw,)).fetchone()
-        self._kept[raw, item] = client, part, size
+        self._kept[raw, item] = client, part, raw_table.read_column(connection, raw, "length(bytes)")
 
     def open(
         self, connection: sqlite3.Connection, client: Client, mapping: str, part: HeldPart
@@ -76,7 +36,7 @@ class DecodedParts:
         """A part; from its bytes only where it is not kept, or the client's settings are others now."""
         if (found := self._kept.get((part.raw, part.item))) is not None and found[0] is client:
             return found[1]
-        (raw,) = connection.execute("SELECT bytes FROM raw WHERE id = ?", (part.raw,)).fetchone()
+        raw = raw_table.read_column(connection, part.raw, "bytes")
         for item, (decoded, source) in enumerate(sources_in(client, part.digest, raw)):
             self._kept[part.raw, item] = client, UnresolvedMessage(mapping, decoded, source), len(raw)
         return self._kept[part.raw, part.item][1]
@@ -132,67 +92,9 @@ def next_place(
     is_last = text_at(decoded, rule.last) != "N"
     if not which[2] or (is_last and not held):
         return None
-    (digest,) = connection.execute("SELECT digest FROM raw WHERE id = ?", (raw,)).fetchone()
+    digest = raw_table.read_column(connection, raw, "digest")
     number = next((part.number for part in held if part.digest == digest), len(held))
     return PartPlace(*which, number, number if is_last else 0)
-
-
-def hold(connection: sqlite3.Connection, place: PartPlace, raw: int, item: int, reference: str) -> None:
-    """Keep a part. One that is sent again takes its place."""
-    connection.execute(
-        "INSERT OR REPLACE INTO part VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
-        (*place.group, place.number, place.total, raw, item, reference, awaits_head(connection, place.group)),
-    )
-
-
-def refuse_head(connection: sqlite3.Connection, group: Group) -> None:
-    """The message about the block was wrong: the others wait for a right one, and are no trade without it."""
-    connection.execute("UPDATE part SET awaits_head = 1 WHERE client = ? AND mapping = ? AND key = ?", group)
-
-
-def awaits_head(connection: sqlite3.Connection, group: Group) -> bool:
-    """Whether the message about the block has come and was refused."""
-    query = "SELECT MAX(awaits_head) FROM part WHERE client = ? AND mapping = ? AND key = ?"
-    return bool(connection.execute(query, group).fetchone()[0])
-
-
-def held_of(connection: sqlite3.Connection, group: Group, number: int | None = None) -> list[HeldPart]:
-    """The parts of a message that are held, the head first; with a number, that one alone."""
-    query = (
-        "SELECT number, total, raw, item, reference, digest FROM part JOIN raw ON raw.id = part.raw"
-        " WHERE part.client = ? AND mapping = ? AND key = ? AND number BETWEEN ? AND ? ORDER BY number"
-    )
-    span = (0, PARTS_MAX) if number is None else (number, number)
-    return [HeldPart(*row) for row in each(connection, query, *group, *span)]
-
-
-def held_at(connection: sqlite3.Connection, raw: int, item: int) -> tuple[Group, int] | None:
-    """Where message `item` of a raw message is held, and under which number; None where it is not."""
-    query = "SELECT client, mapping, key, number FROM part WHERE raw = ? AND item = ?"
-    row = connection.execute(query, (raw, item)).fetchone()
-    return None if row is None else ((row[0], row[1], row[2]), row[3])
-
-
-def is_whole(connection: sqlite3.Connection, group: Group) -> bool:
-    """Whether all parts of a message have come; the head alone does not say how many there are."""
-    query = "SELECT COUNT(*), MAX(total) FROM part WHERE client = ? AND mapping = ? AND key = ?"
-    count, total = connection.execute(query, group).fetchone()
-    return bool(total) and count > total
-
-
-def groups_with(connection: sqlite3.Connection, client: str, name: str) -> list[Group]:
-    """The messages of a client of which a part, or all of them together, go by a name."""
-    query = "SELECT DISTINCT client, mapping, key FROM part WHERE client = ? AND ? IN (reference, key)"
-    return [(row[0], row[1], row[2]) for row in each(connection, query, client, name)]
-
-
-def waiting_since(connection: sqlite3.Connection) -> list[tuple[Group, int]]:
-    """All messages of which parts are held, and when the last of these came, in microseconds since 1970."""
-    query = (
-        "SELECT part.client, mapping, key, MAX(received) FROM part JOIN raw ON raw.id = part.raw"
-        " GROUP BY part.client, mapping, key"
-    )
-    return [((row[0], row[1], row[2]), row[3]) for row in each(connection, query)]
 
 
 def missing(held: Sequence[HeldPart]) -> tuple[int, ...] | None:
@@ -229,33 +131,6 @@ def _spans(numbers: Sequence[int]) -> Iterator[tuple[int, int]]:
         if at + 1 == len(numbers) or numbers[at + 1] != number + 1:
             yield first, number
             first = None
-
-
-def drop(connection: sqlite3.Connection, group: Group, numbers: Collection[int]) -> None:
-    """Hold these parts of a message no longer."""
-    connection.execute(
-        "DELETE FROM part WHERE client = ? AND mapping = ? AND key = ?"
-        " AND number IN (SELECT value FROM json_each(?))",
-        (*group, json.dumps(list(numbers))),
-    )
-
-
-def drop_arrival(connection: sqlite3.Connection, raw: int, items: Collection[int]) -> None:
-    """Hold these messages of an arrival no longer."""
-    query = "DELETE FROM part WHERE raw = ? AND item IN (SELECT value FROM json_each(?))"
-    connection.execute(query, (raw, json.dumps(list(items))))
-
-
-def release(connection: sqlite3.Connection, state: str) -> None:
-    """Give `state` to the raw messages of which nothing is held any more."""
-    connection.execute(
-        "UPDATE raw SET state = ? WHERE state = 'held' AND id NOT IN (SELECT raw FROM part)", (state,)
-    )
-
-
-def is_held(connection: sqlite3.Connection, raw: int) -> bool:
-    """Whether a part of this raw message is held."""
-    return connection.execute("SELECT 1 FROM part WHERE raw = ? LIMIT 1", (raw,)).fetchone() is not None
 
 
 def source_of_parts(parts: Iterable[HeldPart]) -> str:

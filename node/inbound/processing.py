@@ -33,18 +33,20 @@ from node.inbound.failed_messages import (
     work_item,
 )
 from node.inbound.gathering import CancellationRequest, Gathering, PartOutcome
-from node.inbound.multipart import ANSWERED, HELD, drop_arrival, held_at, is_held, release
+from node.inbound.multipart import ANSWERED, HELD
 from node.inbound.plain import Plain
 from node.inbound.steps.correction import cancel_recorded
 from node.inbound.steps.counterparty import counterparty_of, naming_what_is_unknown, unknown_reference
 from node.inbound.steps.rewrites import Sent, meaning
-from node.inbound.stored import StoredArrival
 from node.outbound.deliveries import Deliveries
 from node.outbound.retryable import queue_reply
 from node.publishing.outbox import OwnSubmissions, queue_submission
 from node.settlement.answers import take_answer
 from node.settlement.standing_details import has_book
+from node.store import raw_table
 from node.store.internal_errors import raise_error_alarm, raise_if_fatal
+from node.store.part_table import drop_arrival, held_at, is_held
+from node.store.raw_table import StoredArrival
 from node.store.set_aside import savepoint, set_aside
 
 ReadItem: TypeAlias = Item | Plain | FailedMessage
@@ -98,10 +100,10 @@ class MessageProcessor:
                 state = (
                     "ordered" if "ordered" in states else HELD if is_held(connection, raw.id) else ANSWERED
                 )
-                connection.execute("UPDATE raw SET state = ? WHERE id = ?", (state, raw.id))
+                raw_table.set_state(connection, raw.id, state)
             for raw, _ in read:
                 self._review(connection, raw, unknown[raw.id], isolate=isolate)
-            release(connection, ANSWERED)
+            raw_table.release_held(connection, ANSWERED)
             self._retried = {}
 
     def look_at_parts(self, connection: sqlite3.Connection) -> bool:
@@ -311,7 +313,7 @@ class MessageProcessor:
         """Store what has become of parts; `raw` brought the last of them, and the client is the same."""
         states = [self.keep_item(connection, replace(raw, id=one.raw), one.number, one.item) for one in taken]
         state = "ordered" if "ordered" in states else ANSWERED
-        release(connection, state)
+        raw_table.release_held(connection, state)
         return state if taken else HELD
 
 

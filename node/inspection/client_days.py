@@ -5,8 +5,8 @@ from datetime import datetime
 
 from node.base.printed import PrintedModel
 from node.inspection.view import View
-from node.outbound.silent_backups import HELD_BACK
 from node.register.ledger_time import microseconds_of, moment
+from node.store.delivery_table import HELD_BACK
 from node.store.store import each
 
 

@@ -22,7 +22,6 @@ from node.clients.settings_files import contents, known_settings
 from node.contracts.waiting import ContractWait, NodeState, contract_findings, contract_wait, state_of
 from node.guard.state import GRAVE, GuardState
 from node.inbound.large_files import FileProgress, files_being_read
-from node.inbound.multipart import waiting_since
 from node.inspection.failed_backups import failure_of
 from node.inspection.heartbeat import Heartbeat, LedgerReading, OperatorAction, read_pulse
 from node.inspection.members import (
@@ -41,11 +40,12 @@ from node.inspection.processes import NodeProcess, processes_of
 from node.inspection.trades import TRADES, trades_awaiting
 from node.inspection.view import View
 from node.ledger.block import Block, archived_block
-from node.outbound.silent_backups import HELD_BACK
 from node.publishing.under_way import under_way
 from node.register.ledger_time import moment
 from node.replica.replica import head
 from node.setup.data_folder import is_brought_back, is_running
+from node.store.delivery_table import HELD_BACK
+from node.store.part_table import waiting_since
 from node.store.store import STORE_FILE, each, setting
 
 SILENT_SECONDS_MAX = 15.0

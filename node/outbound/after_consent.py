@@ -10,22 +10,12 @@ from collections.abc import Iterator
 
 from canonical.answer import Answer
 from canonical.message import Kind
-from canonical.result import OUTCOME, Result, Source
-from node.store.store import each
+from canonical.result import Source
+from node.store import outcome_table
 
 CONSENTS = (Kind.BLOCK_RESPONSE, Kind.ALLOCATION_RESPONSE, Kind.AFFIRMATION, Kind.CHANGE_RESPONSE)
 ASK_OTHER = "ask the other side to change or cancel it"  # to who has consented: it has no figures of its own
 _NAME_CHARACTERS = 8  # of a message's digest, which tell answers of one outcome apart
-
-_ASKED_BEFORE = """
-    SELECT outcome FROM (
-        SELECT outcome, status FROM outcome
-        WHERE trade = ?1 AND kind = 'result'
-        AND (status <> 'CREQ' OR json_extract(outcome, '$.change') IS NOT NULL) AND position < (
-            SELECT MIN(position) FROM said WHERE source = ?2 AND fault IS NULL)
-        ORDER BY position DESC, rowid DESC LIMIT 1)
-    WHERE status = 'CREQ'
-"""
 
 
 def before_consent(connection: sqlite3.Connection, answer: Answer) -> Iterator[Answer]:
@@ -43,16 +33,14 @@ def before_consent(connection: sqlite3.Connection, answer: Answer) -> Iterator[A
 def _replaced(connection: sqlite3.Connection, trade: str, consent: Source) -> dict[str, list[Source]]:
     """What a side had said that was told last of the change to which it consents, by raw message."""
     found: dict[str, list[Source]] = {}
-    for (text,) in each(connection, _ASKED_BEFORE, trade, consent.raw):
-        told = OUTCOME.validate_json(text)
-        assert isinstance(told, Result), "as asked for"
-        if told.change is None or told.change.cancels or told.change.by is consent.author:
-            return found
-        for source in told.block.sources:
-            if source.author is not consent.author:
-                continue
-            if source.kind in CONSENTS:
-                found |= _replaced(connection, trade, source)
-            else:
-                found.setdefault(source.raw, []).append(source)
+    told = outcome_table.change_request_before(connection, trade, consent.raw)
+    if told is None or told.change is None or told.change.cancels or told.change.by is consent.author:
+        return found
+    for source in told.block.sources:
+        if source.author is not consent.author:
+            continue
+        if source.kind in CONSENTS:
+            found |= _replaced(connection, trade, source)
+        else:
+            found.setdefault(source.raw, []).append(source)
     return found

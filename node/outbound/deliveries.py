@@ -14,7 +14,7 @@ from canonical.encoding import digest
 from canonical.message import Cancellation, Message
 from canonical.result import Result
 from canonical.settlement.instruction import SettlementInstruction
-from canonical.submission import SUBMISSION, Submission
+from canonical.submission import Submission
 from node.clients.client import Client
 from node.clients.reading_rights import rights_of
 from node.clients.refusal_log import note_refusal
@@ -22,6 +22,7 @@ from node.clients.served import Served
 from node.clients.staff import staff_name
 from node.clients.trust_bank import with_own_references
 from node.history.by_reference import has_same_sides
+from node.history.fate import senders_of
 from node.outbound.after_consent import before_consent
 from node.outbound.due import ANSWER, COPY, REFUSAL, Due
 from node.outbound.earlier_messages import (
@@ -35,18 +36,12 @@ from node.outbound.earlier_messages import (
 )
 from node.outbound.open_funds import tells_funds_together, with_open_funds
 from node.outbound.own_fields import at_own_fields
-from node.outbound.silent_backups import hold_back, let_go, spoke_through
 from node.outbound.third_party import answer_to_own, copy_for_third_party
+from node.store import delivery_table, said_table
 from node.store.set_aside import WorkItem, savepoint, set_aside
-from node.store.store import each
 
 Recorded: TypeAlias = Callable[[sqlite3.Connection, str], Canonical | None]
 """What the matching has recorded under a key, in the store or not yet."""
-
-_SPOKE_LATER = """
-    SELECT 1 FROM spoke WHERE institution = ?1 AND since > ?2
-    UNION ALL SELECT 1 FROM said WHERE position > ?2 AND sender = ?1 LIMIT 1
-"""
 
 
 class Deliveries:
@@ -157,15 +152,15 @@ class Deliveries:
 
     def note_route(self, connection: sqlite3.Connection, lei: str, sp: str, position: int) -> bool:
         """Note through which SP an institution has just spoken; whether this one is its backup."""
-        before = spoke_through(connection, lei)
+        before = said_table.last_provider(connection, lei)
         if before == sp:
             return False
-        if before is not None and each(connection, _SPOKE_LATER, lei, position):
+        if before is not None and said_table.has_submitted_after(connection, lei, position):
             return False  # the message has waited in a relationship that was set aside
-        connection.execute("INSERT OR REPLACE INTO spoke VALUES (?, ?, ?)", (lei, sp, position))
+        said_table.set_last_provider(connection, lei, sp, position)
         backups = self._backups(lei)
         if before is None and sp != self._sp:
-            hold_back(connection, backups)
+            delivery_table.hold_back(connection, backups)
         return before is not None and sp == self._sp and bool(backups)
 
     def queue_answer(
@@ -213,7 +208,7 @@ class Deliveries:
         again = with_funds(connection, lei, again) if again is not None else None
         source = answer.to[0].raw
         removed = [client for client in self._removed.values() if client.institution.lei == lei]
-        origins = _origins(connection, source)
+        origins = senders_of(connection, source)
         clients = (*self._by_institution.get(lei, ()), *removed)
         is_lost = is_lost and not any(client.name in origins for client in clients)
         for client in clients:
@@ -230,9 +225,13 @@ class Deliveries:
                 continue
             if rights_of(client).hears is not None or client in removed:
                 continue  # it hears of its own words alone, and by copies
-            said = _carried(connection, answer, self._sp, own=True) if is_lost else None
+            said = (
+                said_table.submission_carried(connection, answer.to[0].raw, self._sp, by_sp=True)
+                if is_lost
+                else None
+            )
             if said is None and client.settings.backup and self.speaks_here(connection, lei):
-                said = _carried(connection, answer, self._sp, own=False)
+                said = said_table.submission_carried(connection, answer.to[0].raw, self._sp, by_sp=False)
             if said is not None and (found := client.foreign_echo(said, _cancelled(connection, said))):
                 heard[client.name] = self.queue_written(connection, client, found[0], answer, found[1])
         return heard
@@ -246,18 +245,18 @@ class Deliveries:
 
     def speaks_here(self, connection: sqlite3.Connection, lei: str) -> bool:
         """Whether this is the SP through which an institution spoke last."""
-        return spoke_through(connection, lei) == self._sp
+        return said_table.last_provider(connection, lei) == self._sp
 
     def _is_silent(self, connection: sqlite3.Connection, client: Client, lei: str) -> bool:
         """Whether a client is a backup that its institution does not use now."""
-        return client.settings.backup and spoke_through(connection, lei) not in (None, self._sp)
+        return client.settings.backup and said_table.last_provider(connection, lei) not in (None, self._sp)
 
     def _backups(self, lei: str) -> list[str]:
         return [one.name for one in self._by_institution.get(lei, ()) if one.settings.backup]
 
     def queue_held_back(self, connection: sqlite3.Connection, lei: str, key_id: bytes) -> None:
         """Have an institution that has turned to this SP hear what its backups kept of a day secret's."""
-        let_go(connection, self._backups(lei), key_id)
+        delivery_table.release_held_back(connection, self._backups(lei), key_id)
 
     def queue_written(
         self,
@@ -317,7 +316,7 @@ class Deliveries:
         """Queue copies of what an institution's own people have sent here, for its clients that want them."""
         lei, source = submission.sender, submission.source
         wanting = [(one, one.for_staff) for one in self._by_institution.get(lei, ()) if one.for_staff]
-        if not wanting or staff_name(lei) not in _origins(connection, source):
+        if not wanting or staff_name(lei) not in senders_of(connection, source):
             return
         for client, writing in wanting:
             for message in writing.messages_copied(submission.messages):
@@ -394,21 +393,7 @@ class Deliveries:
 
 def _was_told(connection: sqlite3.Connection, custodian: Client, reference: str) -> bool:
     """Whether a custodian was given an instruction here. The names are those of Due.queue."""
-    name = f"{reference}-0-{custodian.name}"
-    return bool(each(connection, "SELECT 1 FROM delivery WHERE id = ?", name))
-
-
-def _origins(connection: sqlite3.Connection, source: str) -> dict[str, tuple[str, str]]:
-    """Mapping and echo of a source, for each client that has sent it here."""
-    rows = each(connection, "SELECT client, mapping, echo FROM submission WHERE source = ?", source)
-    return {client: (mapping, echo) for client, mapping, echo in rows}
-
-
-def _carried(connection: sqlite3.Connection, answer: Answer, sp: str, *, own: bool) -> Submission | None:
-    """What is answered, where this store has no raw message of it. own: carried by `sp`, else by another."""
-    query = "SELECT submission FROM said WHERE source = ? AND (sp = ?) = ? AND fault IS NULL LIMIT 1"
-    row = connection.execute(query, (answer.to[0].raw, sp, own)).fetchone()
-    return SUBMISSION.validate_json(row[0]) if row is not None else None
+    return delivery_table.exists(connection, f"{reference}-0-{custodian.name}")
 
 
 def _cancelled(connection: sqlite3.Connection, submission: Submission) -> Submission | None:
@@ -416,15 +401,7 @@ def _cancelled(connection: sqlite3.Connection, submission: Submission) -> Submis
     first = submission.messages[0]
     if not isinstance(first, Cancellation):
         return None
-    rows = each(
-        connection,
-        "SELECT submission FROM said WHERE position IN ("
-        "SELECT position FROM reference WHERE reference = ? AND sender = ?)"
-        " AND fault IS NULL ORDER BY position DESC",
-        first.cancels,
-        submission.sender,
-    )
-    found = (SUBMISSION.validate_json(row[0]) for row in rows)
+    found = said_table.submissions_with(connection, first.cancels, submission.sender)
     return next(
         (
             one

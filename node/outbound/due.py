@@ -5,15 +5,10 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from node.outbound.silent_backups import held_back_at
+from node.store import delivery_table
 from node.store.set_aside import WorkItem, set_aside
 
 ANSWER, REFUSAL, COPY = "result", "refusal", "copy"
-
-_QUEUE = (
-    "INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued, delivered)"
-    " VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING"
-)
 
 
 @dataclass(slots=True)
@@ -21,7 +16,7 @@ class Due:
     """An answer, a copy or an instruction. about: its kind, outcome, status and source.
 
     write: gives the bytes; it may be called later, so it asks neither the store nor the state.
-    is_silent: it is only kept: see node.outbound.silent_backups.
+    is_silent: it is only kept: see node.store.delivery_table.
     is_past: the past is read anew, and the client has heard what follows from the ledger.
     work: describes what is set aside if the bytes cannot be written; None to have `queue` raise.
     """
@@ -57,7 +52,7 @@ class Due:
             set_aside(connection, item, written)
             return
         told = now if self.is_past and (kind == COPY or outcome) else None
-        told = held_back_at(now) if self.is_silent else told
+        told = delivery_table.held_back_at(now) if self.is_silent else told
         for number, raw in enumerate(written):
             name = f"{self.name}-{number}-{self.client}"
-            connection.execute(_QUEUE, (name, self.client, *self.about, raw, now, told))
+            delivery_table.insert(connection, (name, self.client, *self.about, raw, now, told))

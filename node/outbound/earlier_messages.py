@@ -12,7 +12,6 @@ SWIFT MT and FIX have no other word for a split or for figures that end, or for 
 replacement. Who has had a copy hears so by a copy that takes that back.
 """
 
-import json
 import sqlite3
 from collections.abc import Callable, Iterator, Sequence
 from decimal import Decimal
@@ -34,11 +33,10 @@ from canonical.message import (
     part_reference,
 )
 from canonical.result import Source, Status
-from canonical.submission import SUBMISSION
 from canonical.trade import FundFigures
 from node.clients.client import Client, accounts_of, parts_of
 from node.history.by_reference import has_same_sides, said_on_ledger
-from node.store.store import each
+from node.store import said_table
 
 _ENDED = (AnswerStatus.CANCELLED, AnswerStatus.UNMATCHED)
 _NAMES_FUNDS = (AllocationInstruction, Confirmation, InvestorCalculation)
@@ -78,9 +76,8 @@ def _messages(
 
 
 def _said(connection: sqlite3.Connection, lei: str, source: Source) -> Iterator[Message]:
-    query = "SELECT submission FROM said WHERE source = ? AND sender = ? AND fault IS NULL"
-    for (text,) in each(connection, query, source.raw, lei):
-        for message in SUBMISSION.validate_json(text).messages:
+    for submission in said_table.submissions_of(connection, source.raw):
+        for message in submission.messages if submission.sender == lei else ():
             if (message.kind, message.reference) == (source.kind, source.reference):
                 yield message
 
@@ -89,18 +86,8 @@ def _taken_back(
     connection: sqlite3.Connection, lei: str, by: Cancellation, answer: Answer
 ) -> Iterator[Message]:
     """The messages that one takes back; none where the same outcome answers them by themselves."""
-    rows = each(
-        connection,
-        "SELECT submission FROM said"
-        " WHERE position IN (SELECT position FROM reference WHERE reference = ?1 AND sender = ?2)"
-        " AND fault IS NULL"
-        " AND NOT EXISTS (SELECT 1 FROM outcome WHERE id = ?3 AND instr(outcome, said.source))",
-        by.cancels,
-        lei,
-        answer.outcome,
-    )
-    for (text,) in rows:
-        for message in SUBMISSION.validate_json(text).messages:
+    for submission in said_table.submissions_not_in(connection, by.cancels, lei, answer.outcome):
+        for message in submission.messages:
             if message.reference == by.cancels and has_same_sides(message, by):
                 yield message
 
@@ -214,15 +201,8 @@ def _confirmation(
 ) -> Confirmation | None:
     """to: the outcome, and the investor."""
     outcome, investor = to
-    rows = each(
-        connection,
-        "SELECT submission FROM said WHERE position IN (SELECT position FROM reference WHERE reference = ?"
-        " AND sender = (SELECT json_extract(outcome, '$.broker') FROM outcome WHERE id = ?))"
-        " AND fault IS NULL ORDER BY position DESC",
-        reference,
-        outcome,
-    )
-    said = (message for (text,) in rows for message in SUBMISSION.validate_json(text).messages)
+    found = said_table.broker_submissions_with(connection, reference, outcome)
+    said = (message for submission in found for message in submission.messages)
     for message in said:
         if not isinstance(message, Confirmation):
             continue
@@ -265,14 +245,7 @@ def repeated_fields(
     other = message.investor.lei if message.broker.lei == lei else message.broker.lei
     for link in message.links:
         if link.kind in _OWN:
-            row = connection.execute(
-                "SELECT (SELECT echo FROM submission WHERE source = said.source AND client = ?3) AS echo,"
-                " position FROM said WHERE position IN ("
-                "SELECT position FROM reference WHERE reference = ?1 AND sender = ?2 AND counterparty = ?4)"
-                " AND echo IS NOT NULL ORDER BY position DESC LIMIT 1",
-                (link.value, lei, client, other),
-            ).fetchone()
-            if row is not None:
-                echo: dict[str, str] = json.loads(row[0])
+            echo = said_table.last_echo(connection, link.value, lei, client, other)
+            if echo is not None:
                 return echo
     return {}

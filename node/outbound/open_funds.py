@@ -12,18 +12,12 @@ from canonical.answer import Answer, AnswerStatus, answers
 from canonical.contracts.facade import Trade, account_key, trade_key
 from canonical.contracts.state import View
 from canonical.finality import with_finality
-from canonical.result import OUTCOME, FundState, Result, Status
+from canonical.result import FundState, Result, Status
 from node.clients.client import Client
 from node.history.parts import parts_of
 from node.outbound.explanations import explainable
+from node.store import outcome_table
 from node.store.internal_errors import raise_error_alarm
-from node.store.store import each
-
-_TOLD_LAST = """
-    SELECT fund.value, MAX(position) FROM outcome, json_each(outcome.outcome, '$.funds') AS fund
-    WHERE trade = ? AND outcome.kind = 'result' AND position < ?
-    GROUP BY json_extract(fund.value, '$.account') ORDER BY json_extract(fund.value, '$.account')
-"""  # beside a single MAX, SQLite gives the value of that row
 
 
 def tells_funds_together(client: Client, mapping: str) -> bool:
@@ -40,8 +34,8 @@ def with_open_funds(connection: sqlite3.Connection, answer: Answer, network: str
     """
     if answer.status is not AnswerStatus.FUNDS_MISMATCHED:
         return answer
-    [(text,)] = each(connection, "SELECT outcome FROM outcome WHERE id = ?", answer.outcome)
-    result, first = OUTCOME.validate_json(text), answer.to[0]
+    result, first = outcome_table.find(connection, answer.outcome), answer.to[0]
+    assert result is not None, "an outcome is stored before it is answered"
     if not isinstance(result, Result):
         return answer  # it says again how a trade stands, with all funds
     if len(result.funds) >= result.funds_total or first.raw in parts_of(connection, result, first.author):
@@ -59,7 +53,6 @@ def _still_differing(connection: sqlite3.Connection, result: Result, view: View)
     trade = view(trade_key(result.trade))
     standing = set(trade.funds) if isinstance(trade, Trade) else set()
     standing -= {account_key(fund.account) for fund in result.funds}
-    for text, _ in each(connection, _TOLD_LAST, result.trade, result.position) if standing else ():
-        fund = FundState.model_validate_json(text)
+    for fund in outcome_table.funds_before(connection, result) if standing else ():
         if fund.status is Status.MISMATCHED and account_key(fund.account) in standing:
             yield fund

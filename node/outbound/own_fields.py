@@ -2,6 +2,7 @@
 
 import sqlite3
 from collections.abc import Iterator
+from itertools import islice
 
 from adapters.mapping.rules import MappingFile
 from canonical.answer import Answer, AnswerStatus
@@ -9,13 +10,13 @@ from canonical.answer_text import problem_text
 from canonical.identifiers import FundAccount
 from canonical.message import Affirmation, AllocationResponse, Kind, Message
 from canonical.problems import Problem, Rule
-from canonical.submission import SUBMISSION, Submission
+from canonical.submission import Submission
 from node.clients.client import Client
 from node.clients.native_fields import own_field, plain
 from node.clients.parsing import sources_in
 from node.history.by_reference import said_on_ledger
 from node.history.said_elsewhere import said_elsewhere
-from node.store.store import each
+from node.store import raw_table, said_table
 
 _ANSWERS = "answers"  # the canonical field that names a message of the other side
 _UNDECIDED = "or no such fund in it"
@@ -42,11 +43,7 @@ def at_own_fields(connection: sqlite3.Connection, client: Client, mapping: str, 
         )
         return answer.model_copy(update={"problems": told, "text": problem_text(told)})
     source = answer.to[0].raw
-    query = (
-        "SELECT digest, bytes FROM submission JOIN raw ON raw.id = submission.raw"
-        " WHERE source = ? AND submission.client = ? AND length(bytes) > 0"
-    )
-    for raw_digest, raw in each(connection, query, source, client.name):
+    for raw_digest, raw in raw_table.contents_of(connection, source, client.name):
         for decoded, name in sources_in(client, raw_digest, raw):
             if name == source:
                 given = client.given(None, source)
@@ -63,7 +60,7 @@ def _naming_the_other(
     """A problem with a fund that another message of the client's speaks of, with the name of that message."""
     if problem.path != _ACCOUNT or _ELSEWHERE not in problem.text:
         return problem
-    for said in _said(connection, source):
+    for said in islice(said_table.submissions_of(connection, source), 1):
         earlier = said_elsewhere(connection, said, problem.value)
         if earlier is not None and (advice := _how_to_correct(mapping, earlier)):
             text = f"this fund stands in {earlier} already. {advice}"
@@ -105,7 +102,7 @@ def _precise(connection: sqlite3.Connection, source: str, problems: tuple[Proble
 
 def _place_of(connection: sqlite3.Connection, source: str, problem: Problem) -> str:
     """Where the fund stands in the message that a problem names by its code."""
-    for said in _said(connection, source):
+    for said in islice(said_table.submissions_of(connection, source), 1):
         for name in ("allocations", "funds"):
             for number, part in enumerate(getattr(said.messages[0], name, ())):
                 if part.account.code == problem.value:
@@ -113,14 +110,9 @@ def _place_of(connection: sqlite3.Connection, source: str, problem: Problem) -> 
     return problem.path
 
 
-def _said(connection: sqlite3.Connection, source: str) -> Iterator[Submission]:
-    for (text,) in each(connection, "SELECT submission FROM said WHERE source = ? LIMIT 1", source):
-        yield SUBMISSION.validate_json(text)
-
-
 def _unknown_funds(connection: sqlite3.Connection, source: str) -> Iterator[Problem]:
     """The funds that a message speaks of, and that the message which it answers does not have."""
-    for said in _said(connection, source):
+    for said in islice(said_table.submissions_of(connection, source), 1):
         for number, message in enumerate(said.messages):
             place, account = _meant(message)
             if account is None or not isinstance(message, AllocationResponse | Affirmation):

@@ -14,8 +14,8 @@ from canonical.submission import SUBMISSION, Submission
 from node.clients.client import Client
 from node.outbound.deliveries import Deliveries
 from node.outbound.earlier_messages import Waited, nothing_waited
+from node.store import outcome_table
 from node.store.set_aside import WorkItem, WorkKind, list_failed_for, remove
-from node.store.store import each
 
 
 class _Reply(BaseModel, defer_build=True):
@@ -127,8 +127,7 @@ def retry_copies(connection: sqlite3.Connection, deliveries: Deliveries, item: W
 
 
 def _copies_item(connection: sqlite3.Connection, copies: Copies) -> WorkItem:
-    query = "SELECT trade FROM outcome WHERE position = ? AND trade IS NOT NULL LIMIT 1"
-    trade = next((trade for (trade,) in each(connection, query, copies.position)), "")
+    trade = outcome_table.trade_at(connection, copies.position)
     about = f" in trade {trade}" if trade else ""
     return WorkItem(
         WorkKind.COPY,

@@ -3,8 +3,7 @@
 Where another node has signed another ledger than this one's, results wait until that is settled.
 
 A client that is away keeps its place: its deliveries wait, those of others go on. A delivery is marked as
-done after its link has taken it; a crash in between sends it again with the same id. `queue_again` delivers
-once more what a client has had.
+done after its link has taken it; a crash in between sends it again with the same id.
 """
 
 import asyncio
@@ -12,7 +11,7 @@ import sqlite3
 import time
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
-from contextlib import closing, suppress
+from contextlib import suppress
 from functools import partial
 
 import structlog
@@ -20,13 +19,11 @@ import structlog
 from adapters.client_tasks import ClientTasks
 from adapters.link import ClientAwayError, CollectingLink, Delivery, Link, LotLink
 from node.clients.client import Client
-from node.history.after_restore import TOLD_AGAIN
-from node.outbound.answer_files import WAITING, Outgoing, collected
-from node.outbound.silent_backups import HELD_BACK
-from node.store.instruction_changes import touch_instructions
+from node.outbound.answer_files import Outgoing, collected
+from node.store import delivery_table
+from node.store.instruction_table import touch_instructions
 from node.store.internal_errors import raise_error_alarm, raise_if_fatal
-from node.store.sealed_days import SealedDays
-from node.store.store import Store, each
+from node.store.store import Store
 
 BATCH_MAX = 64
 PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 0.1, 5.0
@@ -149,16 +146,7 @@ async def _one_by_one(link: Link, lot: Sequence[Delivery], taken: Callable[[], N
 
 
 def _queued(connection: sqlite3.Connection, client: str) -> list[Outgoing]:
-    rows = each(
-        connection,
-        "SELECT number, id, client, kind, bytes,"  # noqa: S608 - constants
-        " IFNULL((SELECT origin FROM submission JOIN raw ON raw.id = submission.raw"
-        " WHERE submission.source = delivery.source AND submission.client = delivery.client), ''),"
-        f" number <= {TOLD_AGAIN}"
-        f" FROM delivery WHERE client = ? AND {WAITING} ORDER BY number LIMIT ?",
-        client,
-        BATCH_MAX,
-    )
+    rows = delivery_table.next_waiting(connection, client, BATCH_MAX)
     return [
         Outgoing((number,), Delivery(name, to, kind, raw, origin, bool(may_be_known)))
         for number, name, to, kind, raw, origin, may_be_known in rows
@@ -167,45 +155,7 @@ def _queued(connection: sqlite3.Connection, client: str) -> list[Outgoing]:
 
 def _mark(connection: sqlite3.Connection, sent: list[tuple[int, Outgoing]]) -> None:
     """sent: when a link took each, in microseconds since 1970."""
-    rows = [(at, number) for at, going in sent for number in going.numbers]
-    connection.executemany("UPDATE delivery SET delivered = ? WHERE number = ?", rows)
-    touch_instructions(connection, (going.delivery.id for _, going in sent))
-
-
-_AGAIN = "~"  # in no other id
-_ABOUT = """source IN (
-    SELECT source FROM said JOIN reference USING (position) WHERE reference.reference = ?3
-    UNION SELECT source FROM refused WHERE reference = ?3)"""
-
-
-def queue_again(
-    connection: sqlite3.Connection, client: str, since: int, reference: str, *, as_new: bool
-) -> int:
-    """Queue what went to a client since then, in the order of that time; how much it is.
-
-    since: in microseconds since 1970. reference: of the message that was answered; empty for all.
-    as_new: as further deliveries with ids of their own, because what has these ids has reached the client.
-    """
-    _bring_back(connection, client, since, reference)
-    which = f"client = ?1 AND delivered >= ?2 AND NOT {HELD_BACK} AND (?3 = '' OR {_ABOUT})"
-    if as_new:
-        query = (
-            "INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued)"  # noqa: S608 - constants
-            f" SELECT id || '{_AGAIN}' || ?4, client, kind, outcome, status, source, bytes, ?4 FROM delivery"
-            f" WHERE {which} AND instr(id, '{_AGAIN}') = 0 ORDER BY number"
-        )
-        return connection.execute(query, (client, since, reference, time.time_ns() // 1000)).rowcount
-    query = f"UPDATE delivery SET delivered = NULL WHERE {which}"  # noqa: S608 - constants
-    return connection.execute(query, (client, since, reference)).rowcount
-
-
-def _bring_back(connection: sqlite3.Connection, client: str, since: int, reference: str) -> None:
-    """Have the store hold again what lies in the files of sealed days. Raises SealedDayError."""
-    query = (
-        "SELECT number, sealed_key FROM delivery WHERE client = ?1 AND delivered >= ?2"  # noqa: S608 - a constant
-        f" AND sealed_key IS NOT NULL AND (?3 = '' OR {_ABOUT}) ORDER BY number"
+    delivery_table.mark_delivered(
+        connection, [(at, number) for at, going in sent for number in going.numbers]
     )
-    with closing(SealedDays(connection)) as days:
-        for number, key in each(connection, query, client, since, reference):
-            row = (days.content("delivery", number, key), number)
-            connection.execute("UPDATE delivery SET bytes = ?, sealed_key = NULL WHERE number = ?", row)
+    touch_instructions(connection, (going.delivery.id for _, going in sent))

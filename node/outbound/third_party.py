@@ -5,7 +5,6 @@ no totals of the block, no messages about others alone, no words about the trade
 here is left out, also what later versions say.
 """
 
-import json
 import sqlite3
 from collections.abc import Callable, Iterator, Sequence
 from collections.abc import Set as AbstractSet
@@ -26,14 +25,14 @@ from canonical.message import (
     Message,
     part_reference,
 )
-from canonical.result import OUTCOME, BlockState, FundState, Outcome, Result, Source, TradeStatus
-from canonical.submission import SUBMISSION
+from canonical.result import BlockState, FundState, Outcome, Result, Source, TradeStatus
 from canonical.trade import BlockFigures
 from node.clients.client import Client
 from node.clients.reading_rights import Hearing, rights_of
+from node.history.fate import senders_of
 from node.outbound.explanations import explainable
+from node.store import outcome_table, said_table
 from node.store.internal_errors import raise_error_alarm
-from node.store.store import each
 
 WithFigures = Confirmation | InvestorCalculation
 _WITH_FIGURES = (Confirmation, InvestorCalculation)
@@ -97,10 +96,10 @@ def answer_to_own(connection: sqlite3.Connection, client: Client, answer: Answer
     hears = rights_of(client).hears
     if hears is None or not hears.funds:
         return answer
-    rows = each(connection, "SELECT outcome FROM outcome WHERE id = ? AND kind = 'result'", answer.outcome)
-    if not rows:
+    stored = outcome_table.find(connection, answer.outcome)
+    if not isinstance(stored, Result):
         return answer  # a receipt or a rejection
-    result = explainable(OUTCOME.validate_json(rows[0][0]), partial(raise_error_alarm, connection))
+    result = explainable(stored, partial(raise_error_alarm, connection))
     assert isinstance(result, Result), "as asked for"
     known = result_of_held(connection, hears.funds, result)
     told = answers(known, hears.role, network=network) if known is not None else ()
@@ -138,14 +137,7 @@ def _is_news(connection: sqlite3.Connection, result: Result) -> bool:
     """
     if result.change is not None or result.status is TradeStatus.CHANGE_REQUESTED:
         return False
-    rows = each(
-        connection,
-        "SELECT 1 FROM outcome WHERE trade = ? AND kind = 'result' AND position < ?"
-        " AND (status = 'MAGR' OR json_extract(outcome, '$.waiting') IS NOT NULL) LIMIT 1",
-        result.trade,
-        result.position,
-    )
-    was_agreed = bool(rows)
+    was_agreed = outcome_table.was_agreed_before(connection, result)
     if both_agree(result):
         return not (result.requests and was_agreed)
     return was_agreed or result.status is TradeStatus.CANCEL_AGREED
@@ -154,9 +146,8 @@ def _is_news(connection: sqlite3.Connection, result: Result) -> bool:
 def _has_spoken(connection: sqlite3.Connection, client: Client, result: Result) -> bool:
     """Whether a result rests on an affirmation of the client's own, and its format answers these."""
     raws = dict.fromkeys(source.raw for fund in result.funds for source in fund.sources)
-    query = "SELECT 1 FROM submission WHERE source = ? AND client = ?"
     is_answered = bool(client.settings.reads) and client.alleged_with is not None
-    return is_answered and any(each(connection, query, raw, client.name) for raw in raws)
+    return is_answered and any(client.name in senders_of(connection, raw) for raw in raws)
 
 
 def both_agree(result: Result) -> bool:
@@ -185,8 +176,7 @@ def agreed_on(
 
 
 def _said(connection: sqlite3.Connection, raw: str) -> tuple[Message, ...]:
-    rows = each(connection, "SELECT submission FROM said WHERE source = ? AND fault IS NULL LIMIT 1", raw)
-    return SUBMISSION.validate_json(rows[0][0]).messages if rows else ()
+    return next((submission.messages for submission in said_table.submissions_of(connection, raw)), ())
 
 
 def _that_holds(message: WithFigures, result: Result) -> Iterator[WithFigures]:
@@ -268,18 +258,8 @@ def _named_before(
     connection: sqlite3.Connection, funds: AbstractSet[str], result: Result
 ) -> tuple[FundState, ...]:
     """The funds as the last result tells them that names any."""
-    rows = each(
-        connection,
-        "SELECT outcome FROM outcome WHERE trade = ? AND kind = 'result' AND position <= ? AND EXISTS ("
-        " SELECT 1 FROM json_each(outcome, '$.funds')"
-        " WHERE json_extract(value, '$.account.code') IN (SELECT value FROM json_each(?)))"
-        " ORDER BY position DESC LIMIT 1",
-        result.trade,
-        result.position,
-        json.dumps(sorted(funds)),
-    )
-    told = OUTCOME.validate_json(rows[0][0]) if rows else None
-    return _held(told, funds) if isinstance(told, Result) else ()
+    told = outcome_table.last_result_naming(connection, result, funds)
+    return _held(told, funds) if told is not None else ()
 
 
 def _of_block(result: Result, resting: dict[Source, None], *, is_told: bool) -> tuple[Source, ...]:

@@ -6,23 +6,12 @@ from canonical.trade import Side
 from node.desk.noting import Spoken, about
 from node.inspection.view import View
 from node.page.notes_view import NoteShown, note_shown
-from node.store.store import each
+from node.store import outcome_table
 from node.trade_index.listing import trade_in_store
 from node.trade_index.trades import IndexedTrade
 
 SPOKEN_MAX = 2_000  # trades that are looked at, the last spoken of first: most are agreed soon
 SHOWN_MAX = 100
-
-_SPOKEN = """
-    SELECT trade FROM (
-        SELECT trade, MAX(position) AS last FROM word
-        WHERE saying IN ('taken', 'reminder') AND ?1 IN (broker, investor)
-        GROUP BY trade ORDER BY last DESC LIMIT ?2) AS spoken
-    WHERE coalesce((
-        SELECT status FROM outcome WHERE outcome.trade = spoken.trade AND kind = 'result'
-        ORDER BY position DESC LIMIT 1), '') NOT IN ('MAGR', 'CANC', 'CANA')
-    ORDER BY last DESC
-"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +29,7 @@ class HandShown:
 def hands_of(view: View, institution: str) -> tuple[HandShown, ...]:
     """Those of an institution, the ones that wait for it first: of the last spoken of, at most SHOWN_MAX."""
     found = dict[str, HandShown]()
-    for (name,) in each(view.connection, _SPOKEN, institution, SPOKEN_MAX):
+    for name in outcome_table.open_assigned_trades(view.connection, institution, SPOKEN_MAX):
         spoken = about(view, institution, name)
         if len(found) == SHOWN_MAX:
             break

@@ -4,7 +4,6 @@ Of the reader's own messages it has the bytes too, as text; of the other side's 
 are those that were released.
 """
 
-import json
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -12,28 +11,19 @@ from itertools import chain, groupby, islice
 from zoneinfo import ZoneInfo
 
 from canonical.message import Kind
-from canonical.result import OUTCOME, Rejection, Result, TradeStatus
+from canonical.result import Rejection, TradeStatus
 from node.clients.reading_rights import Rights
+from node.clients.refusal_log import refusals_with
 from node.clients.staff import staff_name
-from node.contracts.results import FINAL, PROVISIONAL
 from node.history.fate import came_as
 from node.inspection.said_at import said_at
 from node.inspection.trace_parts import Said
 from node.inspection.trade_trace import said_about
 from node.inspection.view import View
 from node.register.ledger_time import moment
-from node.store.store import each
+from node.store import outcome_table
 
 RAW_MAX = 20  # messages of which the bytes are shown
-
-_RESULTS = """
-    SELECT outcome FROM outcome JOIN decided USING (position)
-    WHERE trade = ? AND kind = 'result' AND finality IN (?, ?) ORDER BY position, outcome.rowid
-"""
-_REFUSED = """
-    SELECT at, reference, text FROM refused
-    WHERE reference IN (SELECT value FROM json_each(?)) AND client IN (SELECT value FROM json_each(?))
-"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,9 +142,9 @@ def _file(origin: str) -> str:
 
 def _results(view: View, trade: str) -> Iterator[Event]:
     """How the trade stood, each time that this became another."""
-    rows = each(view.connection, _RESULTS, trade, FINAL, PROVISIONAL)
-    results = (OUTCOME.validate_json(outcome) for (outcome,) in rows)
-    told = [result for result in results if isinstance(result, Result) and not result.requests]
+    told = [
+        result for result in outcome_table.released_results(view.connection, trade) if not result.requests
+    ]
     last_of = {
         said_at(view.connection, result.position): result for result in told
     }  # a block is read in one moment
@@ -167,6 +157,5 @@ def _results(view: View, trade: str) -> Iterator[Event]:
 
 def _refused(view: View, references: Iterable[str], own: Sequence[str]) -> Iterator[Event]:
     """What the reader has sent in vain under a name that it has used for this trade."""
-    names = json.dumps(list(references)), json.dumps(list(own))
-    for at, reference, text in each(view.connection, _REFUSED, *names):
+    for at, reference, text in refusals_with(view.connection, references, own):
         yield Event(moment(at), references=(reference,), refused=text)

@@ -10,7 +10,7 @@ whatever it is, also one that this node cannot read.
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from canonical.result import OUTCOME, Result
+from canonical.result import Result
 from canonical.submission import SUBMISSION, Submission
 from node.governance.act_submission import SubmissionError
 from node.governance.decisions import proposal_of
@@ -20,7 +20,7 @@ from node.keys.keyring import KeyRing
 from node.network.act_words import in_words
 from node.proofs.attested_places import attestations_of
 from node.register.stored import stored_register
-from node.store.store import each
+from node.store import outcome_table, said_table
 
 
 class Subject(NamedTuple):
@@ -67,10 +67,8 @@ def _words(view: View, prefix: str) -> list[Subject]:
 
 def _result(view: View, asked: str) -> Result | None:
     """The result with this id."""
-    for (text,) in each(view.connection, "SELECT outcome FROM outcome WHERE id = ?", asked):
-        outcome = OUTCOME.validate_json(text)
-        return outcome if isinstance(outcome, Result) else None
-    return None
+    outcome = outcome_table.find(view.connection, asked)
+    return outcome if isinstance(outcome, Result) else None
 
 
 def _attested(view: View, ring: KeyRing | None, result: Result) -> dict[int, str]:
@@ -84,8 +82,7 @@ def _attested(view: View, ring: KeyRing | None, result: Result) -> dict[int, str
 
 def _said(view: View, position: int) -> str | None:
     """What was said at a position; None where this node has read nothing there."""
-    rows = each(view.connection, "SELECT sender, fault, submission FROM said WHERE position = ?", position)
-    for sender, fault, text in rows:
+    for _, sender, _, fault, text, *_ in said_table.rows_at(view.connection, position):
         if fault is not None:
             return f"a submission that does not count: {fault}"
         return f"{view.name_of(sender)}: {', '.join(_messages(SUBMISSION.validate_json(text)))}"

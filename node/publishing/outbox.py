@@ -10,6 +10,7 @@ What this node has sealed itself need not be read again when it comes back from 
 """
 
 import datetime
+import json
 import sqlite3
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
@@ -20,6 +21,7 @@ from canonical.submission import ReadSubmission, Submission
 from node.ledger.block import leading_that_fit
 from node.ledger.entry import ActEntry, Entry, EntryKind, encode_entry
 from node.publishing.origins import Carried, Origins
+from node.publishing.under_way import take_off
 from node.sealing.day_secrets import DaySecrets, Relationship
 from node.sealing.sealing import seal
 from node.store.store import each
@@ -159,6 +161,11 @@ def is_queued(connection: sqlite3.Connection, entry: Entry) -> bool:
     return bool(each(connection, "SELECT 1 FROM outbox WHERE sender = '' AND body = ? LIMIT 1", body))
 
 
+def has_more_than(connection: sqlite3.Connection, sender: str, count: int) -> bool:
+    """Return whether more than `count` rows of an institution wait."""
+    return bool(each(connection, "SELECT 1 FROM outbox WHERE sender = ? LIMIT 1 OFFSET ?", sender, count))
+
+
 def queue_submission(
     connection: sqlite3.Connection, plaintext: bytes, sender: str, broker: str, investor: str
 ) -> None:
@@ -219,3 +226,22 @@ class OwnSubmissions:
     def take(self, plaintext: bytes) -> ReadSubmission | None:
         """What was written so, once."""
         return self._kept.pop(plaintext, None)
+
+
+def remove_rows(connection: sqlite3.Connection, rows: Collection[int]) -> list[bytes]:
+    """Remove rows that are on the ledger, and return the submissions among them."""
+    query = "DELETE FROM outbox WHERE id IN (SELECT value FROM json_each(?)) RETURNING kind, body"
+    return [body for kind, body in each(connection, query, json.dumps(list(rows))) if kind == "submission"]
+
+
+def remove_published_by(connection: sqlite3.Connection, sp: str) -> None:
+    """Remove the submissions that a block of `sp` has already put on the ledger."""
+    query = """DELETE FROM outbox WHERE kind = 'submission'
+        AND CAST(body AS TEXT) IN (SELECT submission FROM said WHERE sp = ?)"""
+    connection.execute(query, (sp,))
+
+
+def remove_with_keys(connection: sqlite3.Connection, key_ids: Collection[bytes]) -> None:
+    """Remove the attestations that would be sealed with these day secrets, also from blocks under way."""
+    take_off(connection, key_ids)
+    connection.executemany("DELETE FROM outbox WHERE key_id = ?", [(key_id,) for key_id in key_ids])

@@ -27,13 +27,14 @@ import structlog
 from adapters.errors import YakujoError
 from node.base.exit_codes import STOPPED
 from node.history.after_restore import tell_the_rest, told_by_now
-from node.history.fate import landed, left_here, read_lost_again
+from node.history.fate import left_here, mark_ordered, read_lost_again
 from node.ledger.block import Block, head_digest
 from node.ledger.ledger import Ledger, LedgerUnavailableError
 from node.publishing.flights import Flight, Flights, is_worth_a_second
 from node.publishing.origins import Origins
+from node.publishing.outbox import remove_published_by, remove_rows
 from node.publishing.under_way import forget_used, land
-from node.store.store import Store, setting
+from node.store.store import Store, drop_setting, setting
 
 RESTORING = "restoring"  # the setting that `yakujo restore` leaves
 
@@ -122,15 +123,11 @@ class OwnBlocks:
     def is_live(self, connection: sqlite3.Connection) -> None:
         """All that a predecessor has published is read: what of it still lay in the outbox is done."""
         if self._is_restoring:
-            connection.execute(
-                "DELETE FROM outbox WHERE kind = 'submission'"
-                " AND CAST(body AS TEXT) IN (SELECT submission FROM said WHERE sp = ?)",
-                (self._sp,),
-            )
+            remove_published_by(connection, self._sp)
             read_lost_again(connection)
             tell_the_rest(connection)
             forget_used(connection, int(setting(connection, f"seq/{self._sp}") or 0))
-            connection.execute("DELETE FROM setting WHERE name = ?", (RESTORING,))
+            drop_setting(connection, RESTORING)
         self._is_restoring = False
 
     def landed(self, connection: sqlite3.Connection, block: Block, raw: bytes) -> None:
@@ -143,7 +140,7 @@ class OwnBlocks:
                 told_by_now(connection)
         rows = land(connection, block.seq, raw)
         if rows is not None:
-            landed(connection, rows)
+            mark_ordered(connection, remove_rows(connection, rows))
             self._landed = block.seq
         elif not self._is_restoring:
             left = "; ".join(left_here(connection))

@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterable
 from zoneinfo import ZoneInfo
 
-from node.store.store import each, keep_setting
+from node.store.store import keep_setting, settings_matching
 
 TIME_MAX = 253_402_214_400_000_000  # the last day of 9999 begins, wherever
 
@@ -71,8 +71,8 @@ def reached_by_most(times: list[int]) -> int:
 
 def last_words(connection: sqlite3.Connection) -> dict[str, int]:
     """The time in the last block of each SP that counts, as a store has it."""
-    rows = each(connection, "SELECT name, value FROM setting WHERE name LIKE ?", f"{_LAST}%")
-    return {name.removeprefix(_LAST): int(value) for name, value in rows}
+    stored = settings_matching(connection, f"{_LAST}*")
+    return {name.removeprefix(_LAST): int(value) for name, value in stored.items()}
 
 
 def stored_time(connection: sqlite3.Connection) -> int:

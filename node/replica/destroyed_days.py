@@ -8,25 +8,13 @@ import structlog
 
 from canonical.encoding import from_canonical_bytes
 from node.contracts.entry_judgements import ENTRY_JUDGEMENTS, EntryJudgement, EntryJudgements, differing
-from node.contracts.results import UNKNOWN
 from node.ledger.entry import EntryKind
 from node.register.register import Register
 from node.replica.late_reading import sealed_between
 from node.sealing.day_secrets import DaySecrets, Relationship
 from node.sealing.sealing import DaySecret, SealingError, open_sealed
+from node.store import decided_table
 from node.store.alarms import raise_alarm
-
-_LOSE = """
-    UPDATE decided SET finality = ? WHERE position < ? AND position IN (
-        SELECT json_extract(value, '$.opened') FROM state
-        WHERE key >= 'half/' AND key < 'half0' AND class = 'Half' AND NOT json_extract(value, '$.agreed')
-        AND json_extract(value, '$.broker') = ? AND json_extract(value, '$.investor') = ?)
-"""
-_LOSE_MORE = """
-    UPDATE decided SET finality = ?1 WHERE finality <> ?1 AND position IN (
-        SELECT json_extract(value, '$.opened') FROM outcome JOIN state ON key = 'half/' || trade
-        WHERE outcome.position IN (SELECT position FROM decided WHERE finality = ?1))
-"""
 
 log = structlog.get_logger(__name__)
 
@@ -74,8 +62,10 @@ class JudgementsOfDestroyedDays:
                 if one.isoformat() == day
             ]
             if not orders or last < min(orders):
-                connection.execute(_LOSE, (UNKNOWN, before if following is None else following, *sides))
-        connection.execute(_LOSE_MORE, (UNKNOWN,))
+                decided_table.mark_open_trades_unknown(
+                    connection, *sides, before if following is None else following
+                )
+        decided_table.spread_unknown(connection)
 
     def _all(
         self, connection: sqlite3.Connection, since: int, before: int, sides: Relationship

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from node.ledger.block import Block, archived_block
 from node.ledger.entry import EntryInvalidError, EntryKind, SealedEntry, decode_entry
 from node.sealing.sealing import SUITE
+from node.store import said_table
 from node.store.sealed_days import BLOCKS, SealedDays
 from node.store.store import each, keep_setting, setting
 
@@ -60,9 +61,9 @@ def judged_upto(connection: sqlite3.Connection, key_ids: Iterable[bytes]) -> int
     """The position after the last that was judged, or waits to be, of what these secrets open; 0: none."""
     found = 0
     for key_id in sorted(key_ids):
-        for table in ("said", "deferred"):
-            query = f"SELECT COALESCE(MAX(position) + 1, 0) FROM {table} WHERE key_id = ?"  # noqa: S608 - our own words
-            found = max(found, connection.execute(query, (key_id,)).fetchone()[0])
+        query = "SELECT COALESCE(MAX(position), -1) FROM deferred WHERE key_id = ?"
+        [(deferred,)] = each(connection, query, key_id)
+        found = max(found, deferred + 1, said_table.last_position(connection, key_id) + 1)
     return found
 
 

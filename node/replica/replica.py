@@ -29,7 +29,7 @@ from node.replica.application import EntryApplier
 from node.replica.looking_ahead import Ahead, Judged, Reached, is_worth_looking, look_ahead
 from node.replica.passed_over import PassedOverBlocks
 from node.store.alarms import clear_alarm, tell_alarms
-from node.store.store import Store, each, keep_setting, setting
+from node.store.store import Store, keep_setting, setting, settings_matching
 
 SHOWN_EVERY_SECONDS = 2.0
 WORTH_TELLING_BLOCKS = 100
@@ -238,10 +238,8 @@ class Replica:
             self.caught_up.set()
 
     def _begin(self, connection: sqlite3.Connection) -> Head:
-        self._last_seq = {
-            row[0].removeprefix("seq/"): int(row[1])
-            for row in each(connection, "SELECT name, value FROM setting WHERE name LIKE 'seq/%'")
-        }
+        stored = settings_matching(connection, "seq/*")
+        self._last_seq = {name.removeprefix("seq/"): int(value) for name, value in stored.items()}
         self._time.learn_stored(connection)
         return head(connection)
 
@@ -380,3 +378,9 @@ async def _feed(ledger: Ledger, after: int, queue: "asyncio.Queue[tuple[int, byt
     async with aclosing(ledger.read(after)) as blocks:
         async for block in blocks:
             await queue.put(block)
+
+
+def empty_sealed_blocks(connection: sqlite3.Connection, sequences: list[int]) -> int:
+    """Drop the bytes of blocks that a sealed day's file holds, and return how many they are."""
+    query = "UPDATE archive SET block = x'' WHERE sequence = ?"
+    return connection.executemany(query, [(sequence,) for sequence in sequences]).rowcount

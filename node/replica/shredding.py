@@ -11,27 +11,22 @@ from collections.abc import Iterable
 
 import structlog
 
-from node.casework.taking import Casework
+from node.casework.taking import Casework, delete_words
+from node.clients import refusal_log
 from node.contracts.deferral import deferred_shreds
 from node.contracts.entry_judgements import EntryJudgement, in_entries
 from node.contracts.submissions import Submissions
 from node.contracts.versions import Contract
-from node.history.fate import WHOLE
+from node.history import fate
 from node.keys.node_keys import NodeKeys
-from node.publishing.outbox import queue_attestation
-from node.publishing.under_way import take_off
+from node.publishing.outbox import queue_attestation, remove_with_keys
 from node.register.register import Register
 from node.sealing.day_secrets import DaySecrets, Relationship
 from node.sealing.sealing import DaySecret
 from node.settlement.answers import CustodianAnswers
+from node.store import delivery_table, instruction_table, outcome_table, said_table
 from node.store.alarms import raise_alarm
-from node.store.destroyed_rows import note_destroyed
 from node.store.set_aside import remove_destroyed
-from node.store.store import each
-
-# What is kept of a submission in clear, each table by what leads to it.
-_OF_POSITIONS = ("outcome", "reference", "said")
-_OF_SOURCES = ("delivery", "unwritten", "refused")
 
 log = structlog.get_logger(__name__)
 
@@ -72,7 +67,7 @@ class Shredding:
             )
             raise_alarm(connection, f"not destroyed/{day}", text)
         _purge(connection, [one.key_id for one in gone])
-        take_off(connection, [one.key_id for one in gone])
+        remove_with_keys(connection, [one.key_id for one in gone])
         self._secrets.forget(connection, gone)
         log.info("a day is destroyed", day=day.isoformat(), secrets=len(gone))
 
@@ -106,35 +101,16 @@ class Shredding:
 
 
 def _purge(connection: sqlite3.Connection, key_ids: Iterable[bytes]) -> None:
-    """Overwrite what the store has of submissions under these secrets, and of what clients sent and heard."""
+    """Overwrite what the store has of submissions under these secrets, and of what clients sent and heard.
+
+    The temporary table `gone` lists their positions and sources; the owner of each table deletes by it.
+    """
     connection.execute("CREATE TEMP TABLE IF NOT EXISTS gone (position INTEGER, source TEXT)")
     for key_id in key_ids:
-        connection.execute("INSERT INTO gone SELECT position, source FROM said WHERE key_id = ?", (key_id,))
-        connection.execute("DELETE FROM word WHERE key_id = ?", (key_id,))
-    connection.execute(
-        "INSERT INTO gone SELECT NULL, source FROM submission WHERE instr(echo, ?)"
-        " AND json_extract(echo, ?) IN (SELECT source FROM gone)",
-        (WHOLE, f'$."{WHOLE}"'),
-    )
-    connection.execute("DELETE FROM instruction WHERE position IN (SELECT position FROM gone)")
+        said_table.list_destroyed(connection, key_id)
+        delete_words(connection, key_id)
+    fate.list_destroyed_parts(connection)
     remove_destroyed(connection, "gone")
-    for table in _OF_POSITIONS:
-        connection.execute(f"DELETE FROM {table} WHERE position IN (SELECT position FROM gone)")  # noqa: S608 - our own words
-    for table in _OF_SOURCES:
-        _destroy(connection, table, "source IN (SELECT source FROM gone)")
-    of_submissions = "SELECT raw FROM submission WHERE source IN (SELECT source FROM gone)"
-    connection.execute(f"CREATE TEMP TABLE gone_raw AS {of_submissions}")
-    _destroy(connection, "submission", "source IN (SELECT source FROM gone)")
-    unused = (
-        "id IN (SELECT raw FROM gone_raw)"
-        " AND id NOT IN (SELECT raw FROM submission) AND id NOT IN (SELECT raw FROM part)"
-    )
-    _destroy(connection, "raw", unused)
-    connection.execute("DROP TABLE gone_raw")
+    for owner in (instruction_table, outcome_table, said_table, delivery_table, refusal_log, fate):
+        owner.delete_destroyed(connection)
     connection.execute("DROP TABLE gone")
-
-
-def _destroy(connection: sqlite3.Connection, table: str, where: str) -> None:
-    """Delete rows for good, and keep that this was on purpose."""
-    gone = each(connection, f"DELETE FROM {table} WHERE {where} RETURNING rowid")  # noqa: S608 - our own words
-    note_destroyed(connection, table, (number for (number,) in gone))

@@ -89,7 +89,7 @@ class DaySecrets:
             return None
         before = self._chains.get(_relationship(secret))
         self._by_id[secret.key_id] = secret
-        _keep(connection, entry, position)
+        store_day_key(connection, entry, position)
         chain = Chain(secret.key_id, secret.day)
         goes_on = before is not None and before.complete and not self._has_missed(secret, before)
         chain.complete = goes_on or self._reaches_back(connection, secret)
@@ -110,7 +110,7 @@ class DaySecrets:
         if known is None:
             raise SealBrokenError(f"{sp} granted a secret that was never on the ledger")
         self._by_id[entry.key_id] = opened.secret
-        _keep(connection, entry, position)
+        store_day_key(connection, entry, position)
         self._complete(connection, _relationship(opened.secret))
         return opened.secret
 
@@ -212,7 +212,6 @@ class DaySecrets:
         for secret in gone:
             del self._by_id[secret.key_id]
             connection.execute("DELETE FROM day_key WHERE key_id = ?", (secret.key_id,))
-            connection.execute("DELETE FROM outbox WHERE key_id = ?", (secret.key_id,))
 
     def opens_without_day_key(self, connection: sqlite3.Connection, key_id: bytes) -> bool:
         """Whether a long-lived key opens a secret: its day's key was not known when it was sealed."""
@@ -354,9 +353,7 @@ class DaySecrets:
 
     def _keep_chain(self, connection: sqlite3.Connection, relationship: Relationship, chain: Chain) -> None:
         self._chains[relationship] = chain
-        marks = (chain.retired, chain.complete, chain.granted)
-        values = (*relationship, chain.last, chain.day.isoformat(), *marks)
-        connection.execute("INSERT OR REPLACE INTO chain VALUES (?, ?, ?, ?, ?, ?, ?)", values)
+        store_chain(connection, relationship, chain)
 
 
 def relationship_of(secret: DaySecret | None) -> Relationship | None:
@@ -368,8 +365,15 @@ def _relationship(secret: DaySecret) -> Relationship:
     return secret.broker, secret.investor
 
 
-def _keep(connection: sqlite3.Connection, entry: KeyEntry | GrantEntry, position: int) -> None:
+def store_day_key(connection: sqlite3.Connection, entry: KeyEntry | GrantEntry, position: int) -> None:
+    """Store a day secret, still sealed, unless it is stored already."""
     connection.execute(
         "INSERT INTO day_key VALUES (?, ?, ?) ON CONFLICT (key_id) DO NOTHING",
         (entry.key_id, encode_entry(entry), position),
     )
+
+
+def store_chain(connection: sqlite3.Connection, relationship: Relationship, chain: Chain) -> None:
+    """Store which day secret of a relationship is in force."""
+    values = (*relationship, chain.last, chain.day.isoformat(), chain.retired, chain.complete, chain.granted)
+    connection.execute("INSERT OR REPLACE INTO chain VALUES (?, ?, ?, ?, ?, ?, ?)", values)

@@ -53,7 +53,7 @@ class Documents:
 
         Raises SealingError for what no honest author writes.
         """
-        if connection.execute("SELECT 1 FROM document WHERE id = ?", (entry.document_id,)).fetchone():
+        if has_document(connection, entry.document_id):
             return None
         document = open_document(entry, self._register.id, lasting_keys(self._ring))
         if document is None or not is_wanted(document):
@@ -62,8 +62,7 @@ class Documents:
         is_known = is_own(document) or self._register.is_relationship(*sides)
         if not is_known or not self._register.served_by(sp) & set(sides):
             raise SealBrokenError(f"{sp} sent a document of two institutions, but it acts for neither")
-        row = (entry.document_id, encode_entry(entry), position)
-        connection.execute("INSERT INTO document VALUES (?, ?, ?)", row)
+        store_document(connection, entry.document_id, encode_entry(entry), position)
         self._learn(document)
         return document
 
@@ -127,3 +126,13 @@ def lasting_readers(register: Register, broker: str, investor: str) -> list[MLKE
     sides = dict.fromkeys((broker, investor))
     delegations = (one for lei in sides for one in register.now.by_lei[lei].delegations)
     return [encryption_public_key(one.encryption_key) for one in delegations]
+
+
+def store_document(connection: sqlite3.Connection, name: bytes, entry: bytes, position: int) -> None:
+    """Store a document's ledger entry, still sealed, under the document's id."""
+    connection.execute("INSERT INTO document VALUES (?, ?, ?)", (name, entry, position))
+
+
+def has_document(connection: sqlite3.Connection, name: bytes) -> bool:
+    """Return whether the store holds the document with an id."""
+    return bool(each(connection, "SELECT 1 FROM document WHERE id = ?", name))

@@ -19,7 +19,7 @@ from node.publishing.outbox import queue_custodian
 from node.settlement.notes import Answered
 from node.settlement.span import span_of
 from node.store.alarms import tell_alarms
-from node.store.instruction_changes import touch_instructions
+from node.store.instruction_table import touch_instructions
 from node.store.set_aside import WorkItem, WorkKind
 from node.store.store import each, keep_setting
 

@@ -18,6 +18,7 @@ from node.network.network_file import Network, changed
 from node.setup.cards import SetupError
 from node.setup.settings import ClientSettings, NodeSettings, SettingsError
 from node.setup.trial import found_in, ledger_alone
+from node.store import said_table
 from node.store.store import STORE_FILE
 
 SHADOW = "shadow"
@@ -75,11 +76,11 @@ def _network(node: NodeSettings) -> Network:
         return load_network(node.network_file)
     with reading(node) as view:
         register = view.register
-        now, (last,) = register.now, view.connection.execute("SELECT MAX(position) FROM said").fetchone()
+        now, last = register.now, said_table.last_position(view.connection)
         today: date = datetime.now(ZoneInfo(now.time_zone)).date()
         relationships = tuple(
             one.model_copy(
-                update={"rules": register.rules_for(one.broker, one.investor, today, (last or 0) + 1)}
+                update={"rules": register.rules_for(one.broker, one.investor, today, max(last, 0) + 1)}
             )
             for one in now.relationships
         )

@@ -7,7 +7,6 @@ ended before; after a crash the same copies come with the same names, and count 
 import asyncio
 import hashlib
 import os
-import sqlite3
 import stat
 import sys
 import time
@@ -27,6 +26,7 @@ from node.fix.clients import speaks_fix
 from node.inbound.client_changes import Serving
 from node.shadow.copied_files import Copies, copies_in
 from node.shadow.record import Record, Taken
+from node.store import delivery_table
 from node.store.store import Store
 
 TOGETHER = 64  # messages that wait for the disk at once
@@ -54,7 +54,7 @@ class Intake:
                 for name, client in dict(self._serving.clients).items():
                     if time.monotonic() >= next_look.get(name, 0.0):
                         next_look[name] = time.monotonic() + await copies.look(client)
-                await self._store.write(_keep_answers)
+                await self._store.write(delivery_table.mark_all_delivered)  # nobody waits for its answers
                 await asyncio.sleep(PAUSE_SECONDS)
 
 
@@ -179,8 +179,3 @@ def _files(folder: Path) -> Iterator[File]:
                 continue  # it has gone
             if stat.S_ISREG(status.st_mode) and status.st_size and not name.startswith("."):
                 yield path, FileIdentity(status.st_ino, status.st_size, status.st_mtime_ns)
-
-
-def _keep_answers(connection: sqlite3.Connection) -> None:
-    """What this node would have answered stays here: nobody waits for it."""
-    connection.execute("UPDATE delivery SET delivered = ? WHERE delivered IS NULL", (time.time_ns() // 1000,))

@@ -20,6 +20,7 @@ from node.setup.settings import SettingsError
 from node.shadow.findings import Findings, Row, ShadowReport, System
 from node.shadow.record import answered
 from node.shadow.told_messages import About, ToldMessages, Unreadable
+from node.store import delivery_table
 
 WAITING_DAYS = 7  # for how long an answer waits for that of the other system
 _DAY = 86_400_000_000  # in microseconds
@@ -66,10 +67,7 @@ def _old(view: View, client: str, since: int, until: int) -> Iterator[Told]:
 
 
 def _new(view: View, client: str, since: int, until: int) -> Iterator[Told]:
-    rows = view.connection.execute(
-        "SELECT queued, bytes FROM delivery WHERE client = ? AND queued >= ? AND queued < ? ORDER BY number",
-        (client, since, until),
-    )
+    rows = delivery_table.queued_between(view.connection, client, since, until)
     return ((at, "new", raw) for at, raw in rows)
 
 

@@ -3,6 +3,7 @@
 store                                    one thread writes, one transaction for each batch of work
 file, connections, readers               the file opened and closed; nothing else may open it
 schema.sql, migrations                   its tables, and how those of an earlier release are changed
+*_table                                  each writes one table or a few, and has the queries on them
 turn                                     whose turn it is to write: one program has it at a time
 sealed_days                              old days that lie in files, read as if the store had them
 destroyed_rows                           which rows were destroyed on purpose, and are not lost

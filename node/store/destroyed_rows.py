@@ -6,13 +6,18 @@ note_destroyed(connection, "raw", numbers)     without_destroyed(connection, "ra
 import sqlite3
 from collections.abc import Iterable
 
-from node.store.store import keep_setting, setting
+from node.store.store import each, keep_setting, setting
 
 Span = tuple[int, int]
 """Numbers from one to another, both included."""
 
 TABLES = ("raw", "submission", "delivery", "unwritten", "refused")
 SETTINGS = tuple(f"destroyed/{table}" for table in TABLES)
+
+
+def destroy(connection: sqlite3.Connection, table: str, delete: str) -> None:
+    """Run a DELETE statement on a table, and record that its rows were destroyed on purpose."""
+    note_destroyed(connection, table, (number for (number,) in each(connection, f"{delete} RETURNING rowid")))
 
 
 def note_destroyed(connection: sqlite3.Connection, table: str, numbers: Iterable[int]) -> None:

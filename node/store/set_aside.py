@@ -182,3 +182,8 @@ def _set_state(connection: sqlite3.Connection, item: WorkItem, state: str) -> No
 def _parse(row: Any) -> FailedWork:
     kind, *fields, error, reason, noted = row
     return FailedWork(WorkItem(WorkKind(kind), *fields), error, reason, noted)
+
+
+def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
+    """Move a client's items to another client name."""
+    connection.execute("UPDATE set_aside SET client = ? WHERE client = ?", (new, old))

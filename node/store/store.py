@@ -46,11 +46,13 @@ __all__ = [
     "StoreFullError",
     "StoreVersionError",
     "close_store",
+    "drop_setting",
     "each",
     "keep_setting",
     "open_store",
     "read_store",
     "setting",
+    "settings_matching",
 ]
 
 Result = TypeVar("Result")
@@ -322,12 +324,22 @@ def setting(connection: sqlite3.Connection, name: str) -> str | None:
     return row[0] if row is not None else None
 
 
+def settings_matching(connection: sqlite3.Connection, pattern: str) -> dict[str, str]:
+    """Return the values whose names match a GLOB pattern, in the order of the names."""
+    return dict(each(connection, "SELECT name, value FROM setting WHERE name GLOB ? ORDER BY name", pattern))
+
+
 def keep_setting(connection: sqlite3.Connection, name: str, value: str) -> None:
     """Keep `value` under `name`."""
     connection.execute(
         "INSERT INTO setting VALUES (?, ?) ON CONFLICT (name) DO UPDATE SET value = excluded.value",
         (name, value),
     )
+
+
+def drop_setting(connection: sqlite3.Connection, name: str) -> None:
+    """Delete the value kept under `name`."""
+    connection.execute("DELETE FROM setting WHERE name = ?", (name,))
 
 
 def each(connection: sqlite3.Connection, query: str, *values: object) -> list[Any]:

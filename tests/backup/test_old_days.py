@@ -28,7 +28,6 @@ from node.backup.nightly_sealing import seal_nightly
 from node.backup.sealing_days import FolderAwayError, seal_next
 from node.backup.watching_files import watch_files
 from node.daemon.preflight import elsewhere
-from node.outbound.sending import queue_again
 from node.recovery.rebuild import look, propose
 from node.recovery.refilling import take_up
 from node.recovery.restore import restore_store
@@ -36,6 +35,7 @@ from node.setup.data_folder import name_old_days
 from node.setup.node_folder import NODE_FILE, write_tree
 from node.setup.settings import OldDaysSettings, load_settings
 from node.store.connections import failure_of
+from node.store.delivery_table import queue_again
 from node.store.sealed_days import FOLDER, SealedDayError
 from node.store.store import STORE_FILE, Store, close_store, keep_setting, open_store, read_store
 

@@ -19,7 +19,7 @@ from node.commands.status import show
 from node.commands.trace_answer import print_course
 from node.inspection.status import status_of
 from node.inspection.trade_trace import trace
-from node.outbound.sending import queue_again
+from node.store.delivery_table import queue_again
 from node.store.store import STORE_FILE
 
 SERVED = {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": (INVESTOR,)}

@@ -14,9 +14,9 @@ from adapters.link import Delivery
 from node.api.mailbox import NodeMailbox
 from node.api.questions import Questions
 from node.outbound.due import ANSWER
-from node.outbound.sending import queue_again
 from node.setup.settings import ExternalLedger, NodeSettings
 from node.store.alarms import raise_alarm
+from node.store.delivery_table import queue_again
 from node.store.store import STORE_FILE, Store
 
 

@@ -19,13 +19,7 @@ from node.clients.refusals import DirectReply
 from node.history.by_reference import said_with, waits_as
 from node.history.fate import Fate, answered_alone, answered_earlier, withdraw_consent
 from node.inbound.gathering import CancellationRequest
-from node.store.store import each
-
-_KNOWN = "SELECT 1 FROM reference WHERE reference = ? AND sender = ?"
-_ACCEPTED = (
-    "SELECT 1 FROM reference WHERE reference = ? AND sender = ? AND NOT EXISTS"
-    " (SELECT 1 FROM outcome WHERE outcome.position = reference.position AND kind = 'rejection')"
-)
+from node.store import said_table
 
 
 def without_rejected_references(
@@ -50,12 +44,14 @@ def without_rejected_references(
 
 def is_known(connection: sqlite3.Connection, reference: str, sender: str) -> bool:
     """Whether something with this reference is on the ledger, or on its way there."""
-    return bool(each(connection, _KNOWN, reference, sender)) or any(waits_as(connection, reference, sender))
+    return said_table.has_reference(connection, reference, sender) or any(
+        waits_as(connection, reference, sender)
+    )
 
 
 def _stands(connection: sqlite3.Connection, reference: str, sender: str) -> bool:
     """Whether something with this reference is on the ledger and was accepted there, or is on its way."""
-    is_accepted = bool(each(connection, _ACCEPTED, reference, sender))
+    is_accepted = said_table.has_reference(connection, reference, sender, accepted=True)
     return is_accepted or any(waits_as(connection, reference, sender))
 
 

@@ -17,13 +17,14 @@ from canonical.contracts.facade import Half, relationship
 from canonical.identifiers import SHORT_CHARACTERS
 from canonical.message import Affirmation, Confirmation, Kind, Message, Role, whole_reference
 from canonical.problems import Problem, Rule, shortened
-from canonical.submission import SUBMISSION, Submission
+from canonical.submission import Submission
 from node.clients.parsing import text_at
 from node.history.by_reference import said_on_ledger, waits_as
 from node.history.short_references import meant_by
 from node.history.sides import side, sides_linked, sides_of
 from node.inbound.steps.own_fund import by_own_name, with_own_fund
 from node.network.network_file import Institution
+from node.store import said_table
 from node.store.store import each
 
 _SENT_TO = "SELECT DISTINCT sender FROM reference WHERE reference = ? AND counterparty = ?"
@@ -189,14 +190,10 @@ def _with_affirmed_account(connection: sqlite3.Connection, message: Message) -> 
     if (meant := _fund_called_by_broker(connection, message)) is not None:
         return meant
     whole, number = whole_reference(message.answers)
-    query = (
-        "SELECT submission FROM said JOIN reference USING (position)"
-        " WHERE reference.reference = ? AND reference.sender = ? AND kind = 'confirmation' AND fault IS NULL"
-    )
-    if number is None or each(connection, query, message.answers, message.broker.lei):
+    if number is None or any(said_table.confirmations_with(connection, message.answers, message.broker.lei)):
         return message
-    for (text,) in each(connection, query, whole, message.broker.lei):
-        for said in SUBMISSION.validate_json(text).messages:
+    for submission in said_table.confirmations_with(connection, whole, message.broker.lei):
+        for said in submission.messages:
             accounts = [fund.account for fund in said.funds] if isinstance(said, Confirmation) else []
             if (
                 said.reference == whole

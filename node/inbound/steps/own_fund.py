@@ -15,9 +15,9 @@ from adapters.mapping.mapping import FUND
 from canonical.contracts.facade import Half, account_of, relationship
 from canonical.identifiers import FundAccount
 from canonical.message import Affirmation, Role, whole_reference
+from node.history.fate import senders_of
 from node.history.sides import funds_in, side, sides_of
 from node.network.network_file import Institution
-from node.store.store import each
 
 _ALLOCATION = "IndvAllcnId"  # ISO 20022; other formats have the reference alone
 
@@ -57,8 +57,7 @@ def _fund_called(connection: sqlite3.Connection, between: str, theirs: str, name
 
 def _names_given(connection: sqlite3.Connection, source: str) -> Callable[[str], Iterator[str]]:
     """What a client has called the parts of a message beside their references, by these."""
-    rows = each(connection, "SELECT echo FROM submission WHERE source = ?", source)
-    echoes: list[dict[str, str]] = [json.loads(echo) for (echo,) in rows]
+    echoes: list[dict[str, str]] = [json.loads(echo) for _, echo in senders_of(connection, source).values()]
 
     def names(reference: str) -> Iterator[str]:
         for echo in echoes:

@@ -16,6 +16,7 @@ from node.inspection.trades import trades_where
 from node.inspection.view import View, network_now, reading
 from node.network.loading import load_network
 from node.setup.settings import NodeSettings
+from node.store import said_table
 from node.trials.practise.allowed import check_trial
 from node.trials.practise.counterparty import NAMES, Counterparty
 from node.trials.practise.saying import Heard
@@ -105,7 +106,7 @@ class Practice:
 
     def _news(self, view: View) -> list[str]:
         """The trades that were spoken of since the last look, the oldest first."""
-        (last,) = view.connection.execute("SELECT COALESCE(MAX(position), -1) FROM said").fetchone()
+        last = said_table.last_position(view.connection)
         if last == self._read:
             return []
         found = trades_where(view, "position > ?", self._read)

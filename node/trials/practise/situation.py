@@ -17,13 +17,11 @@ from canonical.message import Message, Role
 from canonical.result import Result
 from node.acts.offers import offers
 from node.acts.reading import in_force, standing_of
+from node.history.fate import senders_of
 from node.inspection.released import released
 from node.inspection.view import View
-from node.store.store import each
 from node.trials.practise.counterparty import NAMES
 from node.trials.practise.steps import Situation
-
-_SPOKE = "SELECT client FROM submission WHERE source = ?"
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,8 +91,8 @@ def _institution(half: Half | None, role: Role) -> str:
 def _speaker(view: View, half: Half) -> str:
     """The client that has said a half."""
     for statement in half.statements:
-        for (name,) in each(view.connection, _SPOKE, statement.source.raw):
-            return str(name)
+        for name in senders_of(view.connection, statement.source.raw):
+            return name
     return ""
 
 

@@ -1,4 +1,4 @@
-"""Tells the index of trades that an instruction has changed without an entry of the ledger."""
+"""Writes the table `instruction`: settlement instructions to custodians."""
 
 import sqlite3
 from collections.abc import Iterable
@@ -13,3 +13,8 @@ def touch_instructions(connection: sqlite3.Connection, names: Iterable[str]) -> 
     for name in names:
         if name.startswith("Y"):  # as no other delivery's does
             connection.execute(_TOUCH, (name[:REFERENCE_CHARACTERS],))
+
+
+def delete_destroyed(connection: sqlite3.Connection) -> None:
+    """Delete the instructions that follow from the submissions listed in the temporary table `gone`."""
+    connection.execute("DELETE FROM instruction WHERE position IN (SELECT position FROM gone)")

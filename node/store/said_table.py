@@ -1,0 +1,227 @@
+"""Writes and queries the tables `said`, `reference` and `spoke`: decrypted submissions, and who sent them."""
+
+import json
+import sqlite3
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from canonical.submission import SUBMISSION, Submission
+from node.store.store import each
+
+_WITH_REFERENCE = "position IN (SELECT position FROM reference WHERE reference = ?1 AND sender = ?2)"
+
+
+class SaidRow(NamedTuple):
+    """A row of `said`. With a fault the submission does not count, and sender and source are empty."""
+
+    position: int
+    sender: str
+    source: str
+    fault: str | None
+    submission: str
+    sp: str
+    key_id: bytes
+
+
+def insert(connection: sqlite3.Connection, row: SaidRow) -> None:
+    """Store a decrypted submission."""
+    connection.execute("INSERT INTO said VALUES (?, ?, ?, ?, ?, ?, ?)", row)
+
+
+def insert_references(connection: sqlite3.Connection, rows: Iterable[tuple[object, ...]]) -> None:
+    """Index a submission by its references. rows: reference, position, sender, kind, counterparty, short."""
+    connection.executemany("INSERT INTO reference VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING", rows)
+
+
+def set_last_provider(connection: sqlite3.Connection, lei: str, sp: str, position: int) -> None:
+    """Record that an institution submits through `sp` from a position on."""
+    connection.execute("INSERT OR REPLACE INTO spoke VALUES (?, ?, ?)", (lei, sp, position))
+
+
+def delete_at(connection: sqlite3.Connection, position: int) -> None:
+    """Delete the submission at a position."""
+    connection.execute("DELETE FROM said WHERE position = ?", (position,))
+
+
+def list_destroyed(connection: sqlite3.Connection, key_id: bytes) -> None:
+    """Add the submissions under a day secret to the temporary table `gone`: see node.replica.shredding."""
+    connection.execute("INSERT INTO gone SELECT position, source FROM said WHERE key_id = ?", (key_id,))
+
+
+def delete_destroyed(connection: sqlite3.Connection) -> None:
+    """Delete the submissions listed in `gone`, and their references."""
+    connection.execute("DELETE FROM reference WHERE position IN (SELECT position FROM gone)")
+    connection.execute("DELETE FROM said WHERE position IN (SELECT position FROM gone)")
+
+
+def rows_at(connection: sqlite3.Connection, position: int) -> list[SaidRow]:
+    """Return the row at a position, if there is one."""
+    return [SaidRow(*row) for row in each(connection, "SELECT * FROM said WHERE position = ?", position)]
+
+
+def rows_with_key(connection: sqlite3.Connection, key_id: bytes) -> list[SaidRow]:
+    """Return the rows under a day secret, in ledger order."""
+    query = "SELECT * FROM said WHERE key_id = ? ORDER BY position"
+    return [SaidRow(*row) for row in each(connection, query, key_id)]
+
+
+def key_at(connection: sqlite3.Connection, position: int | None) -> bytes | None:
+    """Return the key id of the day secret that sealed the submission at a position."""
+    row = connection.execute("SELECT key_id FROM said WHERE position = ?", (position,)).fetchone()
+    return row[0] if row is not None else None
+
+
+def last_position(connection: sqlite3.Connection, key_id: bytes | None = None) -> int:
+    """Return the position of the last submission, of all or under one day secret; -1 if there is none."""
+    query = "SELECT COALESCE(MAX(position), -1) FROM said"
+    rows = each(connection, f"{query} WHERE key_id = ?", key_id) if key_id else each(connection, query)
+    return int(rows[0][0])
+
+
+def last_provider(connection: sqlite3.Connection, lei: str) -> str | None:
+    """Return the SP through which an institution submitted last; None if it never has."""
+    row = connection.execute("SELECT sp FROM spoke WHERE institution = ?", (lei,)).fetchone()
+    return row[0] if row is not None else None
+
+
+def has_submitted_after(connection: sqlite3.Connection, lei: str, position: int) -> bool:
+    """Return whether an institution has a submission after a position."""
+    query = """SELECT 1 FROM spoke WHERE institution = ?1 AND since > ?2
+        UNION ALL SELECT 1 FROM said WHERE position > ?2 AND sender = ?1 LIMIT 1"""
+    return bool(each(connection, query, lei, position))
+
+
+def submissions_at(connection: sqlite3.Connection, position: int) -> Iterator[Submission]:
+    """Return the submission at a position, if there is one."""
+    return _submissions(connection, "SELECT submission FROM said WHERE position = ?", position)
+
+
+def submissions_of(
+    connection: sqlite3.Connection, source: str, *, distinct: bool = False
+) -> Iterator[Submission]:
+    """Return the valid submissions of a client's message. distinct: once, though several SPs carried it."""
+    rows = each(connection, "SELECT submission FROM said WHERE source = ? AND fault IS NULL", source)
+    return (SUBMISSION.validate_json(text) for (text,) in (dict.fromkeys(rows) if distinct else rows))
+
+
+def submission_carried(
+    connection: sqlite3.Connection, source: str, sp: str, *, by_sp: bool
+) -> Submission | None:
+    """Return the submission of a client's message that `sp` carried, or without `by_sp` another SP."""
+    query = "SELECT submission FROM said WHERE source = ? AND (sp = ?) = ? AND fault IS NULL LIMIT 1"
+    return next(_submissions(connection, query, source, sp, by_sp), None)
+
+
+def accepted_submissions(connection: sqlite3.Connection, key_id: bytes) -> Iterator[Submission]:
+    """Return the submissions under a day secret that the matching accepted, in ledger order."""
+    query = """SELECT submission FROM said JOIN outcome USING (position)
+        WHERE key_id = ? AND outcome.kind = 'receipt' ORDER BY position"""
+    return _submissions(connection, query, key_id)
+
+
+def submissions_with(connection: sqlite3.Connection, reference: str, sender: str) -> Iterator[Submission]:
+    """Return a sender's valid submissions that contain a reference, the latest first."""
+    query = "SELECT submission, position FROM said WHERE {} AND fault IS NULL ORDER BY position DESC"
+    return _submissions(connection, query.format(_WITH_REFERENCE), reference, sender)
+
+
+def submissions_not_in(
+    connection: sqlite3.Connection, reference: str, sender: str, outcome: str
+) -> Iterator[Submission]:
+    """Return a sender's valid submissions with a reference, except those that an outcome answers."""
+    query = """SELECT submission FROM said WHERE {} AND fault IS NULL
+        AND NOT EXISTS (SELECT 1 FROM outcome WHERE id = ?3 AND instr(outcome, said.source))"""
+    return _submissions(connection, query.format(_WITH_REFERENCE), reference, sender, outcome)
+
+
+def broker_submissions_with(
+    connection: sqlite3.Connection, reference: str, outcome: str
+) -> Iterator[Submission]:
+    """Return the valid submissions with a reference from the broker of an outcome, the latest first."""
+    query = """SELECT submission FROM said WHERE position IN (SELECT position FROM reference
+        WHERE reference = ? AND sender = (SELECT json_extract(outcome, '$.broker') FROM outcome WHERE id = ?))
+        AND fault IS NULL ORDER BY position DESC"""
+    return _submissions(connection, query, reference, outcome)
+
+
+def confirmations_with(
+    connection: sqlite3.Connection, reference: str, broker: str | None
+) -> Iterator[Submission]:
+    """Return a broker's valid submissions in which a confirmation has a reference."""
+    query = """SELECT submission FROM said JOIN reference USING (position)
+        WHERE reference.reference = ? AND reference.sender = ? AND kind = 'confirmation' AND fault IS NULL"""
+    return _submissions(connection, query, reference, broker)
+
+
+def earlier_submissions(
+    connection: sqlite3.Connection, sender: str, trades: list[str], reference: str, before: int
+) -> Iterator[Submission]:
+    """Return a sender's earlier submissions on some trades, or on one with the counterparty's `reference`."""
+    query = """SELECT submission FROM said WHERE sender = ?2 AND fault IS NULL AND position < ?4
+        AND position IN (SELECT position FROM outcome WHERE trade IN (
+            SELECT value FROM json_each(?3) UNION SELECT trade FROM outcome JOIN reference USING (position)
+            WHERE reference = ?1 AND sender <> ?2 AND trade IS NOT NULL))"""
+    return _submissions(connection, query, reference, sender, json.dumps(trades), before)
+
+
+def accounts_of(connection: sqlite3.Connection, source: str) -> frozenset[str]:
+    """Return the fund accounts that a client's message names, each as JSON."""
+    query = """SELECT DISTINCT json_extract(fund.value, '$.account')
+        FROM said, json_each(said.submission, '$.messages') AS message,
+            json_each(COALESCE(message.value -> '$.allocations', message.value -> '$.funds')) AS fund
+        WHERE said.source = ? AND said.fault IS NULL"""
+    return frozenset(account for (account,) in each(connection, query, source))
+
+
+def last_echo(
+    connection: sqlite3.Connection, reference: str, sender: str, client: str, counterparty: str | None
+) -> dict[str, str] | None:
+    """Return the fields that answers repeat of a client's latest message with a reference."""
+    query = """SELECT (SELECT echo FROM submission WHERE source = said.source AND client = ?3) AS echo,
+        position FROM said WHERE position IN (
+            SELECT position FROM reference WHERE reference = ?1 AND sender = ?2 AND counterparty = ?4)
+        AND echo IS NOT NULL ORDER BY position DESC LIMIT 1"""
+    rows = each(connection, query, reference, sender, client, counterparty)
+    return json.loads(rows[0][0]) if rows else None
+
+
+def has_reference(
+    connection: sqlite3.Connection, reference: str, sender: str, *, accepted: bool = False
+) -> bool:
+    """Return whether a sender has used a reference. accepted: in a submission that was not rejected."""
+    query = "SELECT 1 FROM reference WHERE reference = ? AND sender = ?"
+    rejected = "SELECT 1 FROM outcome WHERE outcome.position = reference.position AND kind = 'rejection'"
+    return bool(
+        each(connection, f"{query} AND NOT EXISTS ({rejected})" if accepted else query, reference, sender)
+    )
+
+
+def has_reference_after(connection: sqlite3.Connection, reference: str, sender: str, raw: int) -> bool:
+    """Return whether a message that arrived after arrival `raw` has put a reference on the ledger."""
+    query = """SELECT 1 FROM reference JOIN said USING (position) JOIN submission USING (source)
+        WHERE reference.reference = ? AND reference.sender = ? AND submission.raw > ? LIMIT 1"""
+    return bool(each(connection, query, reference, sender, raw))
+
+
+def dependent_entries(
+    connection: sqlite3.Connection, names: Iterable[str | bytes]
+) -> list[tuple[int, bytes, str]]:
+    """Return position, key id and digest of decided entries that involve some trades, sources or key ids."""
+    query = """SELECT said.position, key_id, digest FROM said JOIN decided USING (position, key_id)
+        WHERE fault IS NULL AND finality NOT IN ('disputed', 'unknown') AND said.position IN (
+            SELECT position FROM outcome WHERE trade IN (SELECT name FROM leaning)
+            UNION SELECT position FROM said WHERE source IN (SELECT name FROM leaning)
+            UNION SELECT again.position FROM reference AS first
+            JOIN reference AS again USING (reference, sender, kind, counterparty)
+            WHERE first.position IN (SELECT position FROM said WHERE key_id IN (SELECT name FROM leaning)))
+        ORDER BY said.position"""
+    connection.execute("CREATE TEMP TABLE leaning (name PRIMARY KEY)")
+    connection.executemany("INSERT INTO leaning VALUES (?)", [(name,) for name in dict.fromkeys(names)])
+    rows = each(connection, query)
+    connection.execute("DROP TABLE leaning")
+    return rows
+
+
+def _submissions(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[Submission]:
+    """Run a query now; parse each row's first column only when it is needed."""
+    return (SUBMISSION.validate_json(row[0]) for row in each(connection, query, *values))
