@@ -10,12 +10,12 @@ import typer
 from rich.console import Console
 from rich.table import Table
 
+from adapters.messages import render
 from node.commands.market_clock import MarketClock
 from node.commands.options import HERE, AsJson, Folder, print_json, readable_settings, screen
 from node.commands.plain_table import on_one_line
 from node.commands.sentence import Sentence
 from node.inspection.view import View, reading
-from node.overview.japanese import with_days
 from node.overview.telling import EARLIER_MAX
 from node.overview.telling import today as told_today
 from node.overview.today import Acts, OpenCause, Today, Words
@@ -74,20 +74,20 @@ def today(
     if as_json:
         print_json(found)
         return
-    console, is_japanese = narrow_screen(), in_japanese(asked=japanese)
+    console, language = narrow_screen(), terminal_language(japanese=japanese)
     if not found:
         console.print("this SP serves no institution")
     for number, (one, before) in enumerate(zip(found, earlier, strict=True)):
         console.print("\n" if number else "", end="")
-        _print(console, one, clock, before[0].trade_date if before else None, japanese=is_japanese)
+        _print(console, one, clock, before[0].trade_date if before else None, language)
 
 
-def in_japanese(*, asked: bool | None) -> bool:
-    """Whether to tell it in Japanese. asked: by an option; else the language of the terminal counts."""
-    if asked is not None:
-        return asked
+def terminal_language(*, japanese: bool | None) -> str:
+    """Return the language that the option asks for, else that of the terminal."""
+    if japanese is not None:
+        return "ja" if japanese else "en"
     set_to = (os.environ.get(name) for name in ("LC_ALL", "LC_MESSAGES", "LANG"))  # the first one counts
-    return re.match(r"ja(?![a-z])", next(filter(None, set_to), "")) is not None
+    return "ja" if re.match(r"ja(?![a-z])", next(filter(None, set_to), "")) else "en"
 
 
 def served(view: View, name: str | None) -> list[str]:
@@ -110,93 +110,71 @@ def narrow_screen() -> Console:
     return console
 
 
-def said(words: Words, *, japanese: bool) -> str:
+def said(words: Words, language: str) -> str:
     """In the language that is wanted; what came from outside stays on its line."""
-    return on_one_line(words.ja if japanese else words.en)
+    return on_one_line(words.ja if language == "ja" else words.en)
 
 
-def _print(console: Console, one: Today, clock: MarketClock, earlier: date | None, *, japanese: bool) -> None:
+def _print(console: Console, one: Today, clock: MarketClock, earlier: date | None, language: str) -> None:
     """One institution's day. earlier: the latest trade date before it of which trades are open."""
     console.print(on_one_line(one.institution), style="dim")
-    console.print(Sentence(said(one.headline, japanese=japanese), "bold"))
-    console.print(_when(one, clock, japanese=japanese), style="dim")
-    failing = "照合済・決済不可の見込み" if japanese else "Agreed, and would not settle"
-    rejected = "エラーになった貴社送信分" if japanese else "Your messages that were not accepted"
-    delayed = "サービスプロバイダーで保留中" if japanese else "Delayed at your service provider"
-    needs_you, one_sided, waits = _sections(one.causes, japanese=japanese).items()
+    console.print(Sentence(said(one.headline, language), "bold"))
+    console.print(_when(one, clock, language), style="dim")
+    waiting = [cause for cause in one.causes if cause.acts is Acts.THEY]
+    needing = [cause for cause in one.causes if cause.acts is not Acts.THEY]
     for heading, causes in (
-        (delayed, one.delayed),
-        needs_you,
-        one_sided,
-        (rejected, one.rejected),
-        waits,
-        (failing, one.settlement),
+        ("section_delayed", one.delayed),
+        ("terminal_need_you", [cause for cause in needing if not cause.one_sided]),
+        ("terminal_one_sided", [cause for cause in needing if cause.one_sided]),
+        ("section_rejected", one.rejected),
+        ("terminal_wait", waiting),
+        ("section_settlement", one.settlement),
     ):
         if causes:
-            console.print(f"\n{heading}", style="bold")
-            console.print(_table(causes, japanese=japanese))
-    for line in _below(one, earlier, japanese=japanese):
+            console.print(f"\n{render(language, heading)}", style="bold")
+            console.print(_table(causes, language))
+    for line in _below(one, earlier, language):
         console.print()
         console.print(Sentence(line))
 
 
-def _when(one: Today, clock: MarketClock, *, japanese: bool) -> str:
+def _when(one: Today, clock: MarketClock, language: str) -> str:
     at, until = clock.at(one.at)[11:16], clock.at(one.deadline)[11:16]
-    if japanese:
-        return with_days(f"約定日{one.day}、{at}現在") + (f"、次の締切{until}" if one.deadline else "")
     place = clock.time_zone.rpartition("/")[2].replace("_", " ")
-    deadline = f" The next deadline is {until}." if one.deadline else ""
-    return f"Trade date {one.day}, as of {at} in {place}.{deadline}"
+    deadline = render(language, "terminal_deadline", time=until) if one.deadline else ""
+    return render(language, "terminal_as_of", day=one.day, time=at, place=place) + deadline
 
 
-def _sections(causes: tuple[OpenCause, ...], *, japanese: bool) -> dict[str, list[OpenCause]]:
-    """The causes under the heading that says who must act."""
-    names = ("Need you", "Only the other side has reported", "Wait for others")
-    needs_you, one_sided, waits = ("要対応", "相手方のみ通知済", "相手方待ち") if japanese else names
-    found: dict[str, list[OpenCause]] = {needs_you: [], one_sided: [], waits: []}
-    for cause in causes:
-        found[waits if cause.acts is Acts.THEY else one_sided if cause.one_sided else needs_you].append(cause)
-    return found
-
-
-def _table(causes: Sequence[OpenCause], *, japanese: bool) -> Table:
+def _table(causes: Sequence[OpenCause], language: str) -> Table:
     """How many trades, and what there is to say of them."""
     table = Table.grid(padding=(0, 2))
     table.add_column(justify="right", no_wrap=True)
     table.add_column(overflow="fold")
     for cause in causes:
-        table.add_row(str(cause.count), Sentence(said(cause.title, japanese=japanese), "bold"))
-        table.add_row("", Sentence(said(cause.text, japanese=japanese)))
+        table.add_row(str(cause.count), Sentence(said(cause.title, language), "bold"))
+        table.add_row("", Sentence(said(cause.text, language)))
         if cause.step is not None:
-            table.add_row("", Sentence(said(cause.step, japanese=japanese), "green"))
+            table.add_row("", Sentence(said(cause.step, language), "green"))
         if cause.rows and (
             cause.count > 1 or cause.step is None or (cause.rows[0].reference or "") not in cause.step.en
         ):
-            table.add_row("", Sentence(references_of(cause, japanese=japanese), "dim"))
+            table.add_row("", Sentence(references_of(cause, language), "dim"))
     return table
 
 
-def references_of(cause: OpenCause, *, japanese: bool) -> str:
+def references_of(cause: OpenCause, language: str) -> str:
     """What the trades go by, for `yakujo why`."""
     names = list(dict.fromkeys(row.reference or row.trade for row in cause.rows))
     shown = ", ".join(map(on_one_line, names[:REFERENCES_MAX]))
     every = cause.count if cause.more else len(names)
     more = every - min(len(names), REFERENCES_MAX)
-    if more <= 0:
-        return shown
-    return f"{shown} ほか{more:,}件" if japanese else f"{shown} and {more:,} more"
+    return render(language, "and_more", names=shown, count=more) if more > 0 else shown
 
 
-def _below(one: Today, earlier: date | None, *, japanese: bool) -> list[str]:
+def _below(one: Today, earlier: date | None, language: str) -> list[str]:
     """What is not in the sentence above."""
-    told = []
-    if one.unknown:
-        text = "of {} more nobody can tell how they stand: they rest on a day whose keys were destroyed"
-        told.append((text, "{}件は鍵を破棄した日の約定のため状態不明")[japanese].format(f"{one.unknown:,}"))
+    told = [render(language, "terminal_unknown", count=one.unknown)] if one.unknown else []
     if earlier is not None:
-        text = "of earlier trade dates {} are open: see the latest with --day {}"
-        texts = text, "以前の約定日の未照合が{}件(直近は--day {}で表示)"
-        if one.earlier >= EARLIER_MAX:
-            texts = text.replace("{} are", "{} or more are"), texts[1].replace("件", "件以上")
-        told.append(texts[japanese].format(f"{one.earlier:,}", earlier))
+        code = "terminal_earlier_many" if one.earlier >= EARLIER_MAX else "terminal_earlier"
+        told.append(render(language, code, count=one.earlier, day=earlier))
     return told

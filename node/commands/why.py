@@ -11,6 +11,7 @@ import typer
 from rich.console import Console
 from rich.table import Table
 
+from adapters.messages import render, with_slashes
 from node.commands.options import HERE, AsJson, Folder, print_json, readable_settings
 from node.commands.plain_table import on_one_line
 from node.commands.sentence import Sentence
@@ -18,15 +19,14 @@ from node.commands.today import (
     FILLING_MAX,
     Institution,
     Japanese,
-    in_japanese,
     narrow_screen,
     said,
     served,
+    terminal_language,
 )
 from node.inspection.trade_trace import NotFoundError, as_text
 from node.inspection.view import View, reading
 from node.overview.grouping import DAYS
-from node.overview.japanese import with_days
 from node.overview.telling import why as told_why
 from node.overview.today import FigurePair, Why
 from node.overview.values import format_value
@@ -74,10 +74,10 @@ def why(
     if rows:
         _print_rows(found)
         return
-    console, is_japanese = narrow_screen(), in_japanese(asked=japanese)
+    console, language = narrow_screen(), terminal_language(japanese=japanese)
     for number, one in enumerate(found):
         console.print("\n" if number else "", end="")
-        _print(console, one, folder, japanese=is_japanese)
+        _print(console, one, folder, language)
 
 
 def unknown_name(view: View, institutions: Sequence[str], name: str) -> str:
@@ -97,18 +97,18 @@ def unknown_name(view: View, institutions: Sequence[str], name: str) -> str:
     return f"{beginning}: `yakujo trace` says what has become of the message, if it came here"
 
 
-def _print(console: Console, one: Why, folder: Path, *, japanese: bool) -> None:
-    console.print(Sentence(said(one.title, japanese=japanese), "bold"))
-    console.print(Sentence(_sides(one, japanese=japanese), "dim"))
-    console.print(Sentence(said(one.reason, japanese=japanese)))
+def _print(console: Console, one: Why, folder: Path, language: str) -> None:
+    console.print(Sentence(said(one.title, language), "bold"))
+    console.print(Sentence(_sides(one, language), "dim"))
+    console.print(Sentence(said(one.reason, language)))
     if one.delayed is not None:
-        console.print(Sentence(said(one.delayed, japanese=japanese), "red"))
+        console.print(Sentence(said(one.delayed, language), "red"))
     if one.figures:
-        console.print(_figures(one, japanese=japanese))
-    console.print(Sentence(_acts(one, japanese=japanese), "green" if one.step else ""))
+        console.print(_figures(one, language))
+    console.print(Sentence(_acts(one, language), "green" if one.step else ""))
     if one.rows:
-        label = "訂正データの出力" if japanese else "Rows, ready to send"
-        console.print(f"{label}: {rows_command(one.yours[0], folder)}", style="dim", soft_wrap=True)
+        line = render(language, "terminal_rows", command=rows_command(one.yours[0], folder))
+        console.print(line, style="dim", soft_wrap=True)
 
 
 def rows_command(reference: str, folder: Path) -> str:
@@ -129,19 +129,19 @@ def _print_rows(found: Sequence[Why]) -> None:
         print(*filter(None, (each.header, each.row)), sep="\n")
 
 
-def _sides(one: Why, *, japanese: bool) -> str:
+def _sides(one: Why, language: str) -> str:
     """Whose view it is, and what each calls it."""
-    nothing = "未送信" if japanese else "nothing sent"
+    nothing = render(language, "terminal_nothing_sent")
     own, theirs = one.yours[:1] or (nothing,), one.theirs[:1] or (nothing,)
     return on_one_line(f"{one.institution}: {own[0]}; {one.counterparty}: {theirs[0]}")
 
 
-def _figures(one: Why, *, japanese: bool) -> Table:
+def _figures(one: Why, language: str) -> Table:
     """Both sides' figures, the reader's first."""
-    table, nothing = Table.grid(padding=(0, 3)), "なし" if japanese else "none"
+    table, nothing = Table.grid(padding=(0, 3)), render(language, "no_value")
     for place in range(3):
         table.add_column(justify="left" if not place else "right")
-    table.add_row("", "貴社" if japanese else "you", on_one_line(one.counterparty), style="dim")
+    table.add_row("", render(language, "party_you"), on_one_line(one.counterparty), style="dim")
     count = len(one.figures)
     shown = count if count <= FIGURES_MAX else FIGURES_MAX - 1
     for figure in one.figures[:shown]:
@@ -149,27 +149,24 @@ def _figures(one: Why, *, japanese: bool) -> Table:
             on_one_line(format_value(figure.field, value or nothing))
             for value in (figure.yours, figure.theirs)
         ]
-        if japanese and figure.field in DAYS:
-            values = list(map(with_days, values))
-        table.add_row(_name(figure, japanese=japanese), *values)
+        if language == "ja" and figure.field in DAYS:
+            values = list(map(with_slashes, values))
+        table.add_row(_name(figure, language), *values)
     if more := count - shown:
-        table.add_row(f"ほか{more}項目" if japanese else f"and {more} more", "", "")
+        table.add_row(render(language, "terminal_more_figures", count=more), "", "")
     return table
 
 
-def _name(figure: FigurePair, *, japanese: bool) -> str:
-    name = said(figure.name, japanese=japanese)
+def _name(figure: FigurePair, language: str) -> str:
+    name = said(figure.name, language)
     if figure.account is None:
         return name
-    account = on_one_line(figure.account)
-    return f"{account}の{name}" if japanese else f"{name} of {account}"
+    return render(language, "terminal_fund_figure", field=name, account=on_one_line(figure.account))
 
 
-def _acts(one: Why, *, japanese: bool) -> str:
+def _acts(one: Why, language: str) -> str:
     """Who must act, and how."""
     if one.whose is None:
         return ""
-    whose, step = (
-        said(words, japanese=japanese) if words is not None else "" for words in (one.whose, one.step)
-    )
-    return f"対応：{whose}。{step}" if japanese else f"Who acts: {whose}. {step}".rstrip()
+    whose, step = (said(words, language) if words is not None else "" for words in (one.whose, one.step))
+    return render(language, "terminal_acts", party=whose, step=step).rstrip()

@@ -4,6 +4,7 @@ import sqlite3
 from collections.abc import Callable
 from functools import partial
 
+from adapters.messages import render_both
 from canonical.advice import with_corrected, with_partner
 from canonical.answer import Answer
 from canonical.answer_text import SEPARATOR, problem_text, shortened_text
@@ -79,10 +80,7 @@ def _with_words(words: str, answer: Answer) -> Answer:
 
 def _with_agreed(names: str, answer: Answer) -> Answer:
     """The receipt of what is new by its form, and says again what its author has agreed as `names`."""
-    words = (
-        f"your {names} about the same order is agreed: if this corrects it, cancel this and correct {names}"
-    )
-    words_ja = f"同じ注文の{names}は照合済みです。その訂正であれば本件を取り消し、{names}を訂正してください"
+    words, words_ja = render_both("advice_same_order", references=names)
     return answer.model_copy(
         update={"text": words, "text_ja": words_ja, "summary": words, "summary_ja": words_ja}
     )

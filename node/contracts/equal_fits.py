@@ -6,6 +6,7 @@ are about the same order. Then no common reference is missing: one of them is to
 
 from collections.abc import Iterable
 
+from adapters.messages import render_both
 from canonical.answer import Answer
 from canonical.answer_text import SEPARATOR, shortened_text
 from canonical.contracts.facade import Half, half_key, links_of
@@ -14,8 +15,6 @@ from canonical.identifiers import LinkKind
 from canonical.result import Result
 
 _ORDERS = (LinkKind.CLIENT_ORDER.value, LinkKind.BROKER_ORDER.value)
-_ELSE = "else give a common reference"
-_ELSE_JA = "別々の約定であれば共通の参照番号を付けてください"
 
 
 def with_equal_fits(working: Working, result: Result, answer: Answer) -> Answer:
@@ -27,20 +26,16 @@ def with_equal_fits(working: Working, result: Result, answer: Answer) -> Answer:
     theirs = _halves(working, result.candidates)
     ours = _halves(working, dict.fromkeys(name for each in theirs for name in each.candidates))
     if len(ours) > 1 and _is_of_one_order(ours):
-        words = f"your {_names(ours)} fit it equally well: if one corrects another, cancel the wrong one"
-        words_ja = f"貴社の{_names(ours)}がいずれも該当します。訂正であれば誤った方を取り消してください。"
+        code, fitting = "advice_equal_fits_own", ours
     elif len(theirs) > 1 and _is_of_one_order(theirs):
-        words = f"the other side's {_names(theirs)} fit equally well: it has to cancel the one that is wrong"
-        words_ja = f"相手方の{_names(theirs)}がいずれも該当します。誤りの取消しを相手方に依頼してください。"
+        code, fitting = "advice_equal_fits", theirs
     else:
         return answer
-    said = {
-        name: shortened_text(getattr(answer, name).replace(told, f"{words}{SEPARATOR}{_ELSE}"))
-        for name in ("text", "summary")
-    }
+    words, words_ja = render_both(code, references=_names(fitting), separator=SEPARATOR)
+    said = {name: shortened_text(getattr(answer, name).replace(told, words)) for name in ("text", "summary")}
     said_ja = {
         f"{name}_ja": shortened_text(
-            (getattr(answer, f"{name}_ja") or getattr(answer, name)).replace(told, words_ja + _ELSE_JA)
+            (getattr(answer, f"{name}_ja") or getattr(answer, name)).replace(told, words_ja)
         )
         for name in ("text", "summary")
     }

@@ -8,6 +8,7 @@ import sqlite3
 from functools import partial
 from typing import Any
 
+from adapters.messages import render_both
 from canonical.answer import Answer, AnswerStatus, Finality, answers
 from canonical.contracts.facade import (
     Half,
@@ -64,10 +65,7 @@ def _not_in_force(connection: sqlite3.Connection, view: View, rejection: Rejecti
     stated = in_force_of(Working(view), first.author, sides, first.reference)
     found = (in_its_place(connection, sources, sides, first.reference) for sources in stated)
     newer = next(filter(None, found), "")
-    words = "you have taken this message back: if it is to count after all, give it a new reference"
-    words_ja = "本件は取消済みです。改めて有効にする場合は、新しい参照番号で送信してください"
-    if newer:
-        words, words_ja = f"your {newer} has taken the place of this message", f"本件は{newer}に訂正済みです"
+    words, words_ja = render_both("advice_replaced" if newer else "advice_cancelled", reference=newer)
     update = {
         "status": AnswerStatus.RECEIVED if newer else AnswerStatus.CANCELLED,
         **{"text": words, "summary": words, "text_ja": words_ja, "summary_ja": words_ja},

@@ -15,23 +15,15 @@ from canonical.amounts import FeeKind, plain
 from canonical.message import Role
 from canonical.result import Difference, parting
 from node.outbound.explanations import WITHOUT_EXPLANATION, OnError
-from node.overview import english, japanese
+from node.overview import break_texts
 from node.overview.facts import OpenTrade, Reader
 from node.overview.grouping import Group, Reasoned, alike, group_of, stated_by
 from node.overview.reasons import REFUSING, Kind, Parted, Reason, fee_in, reason_of
 from node.overview.today import Acts, FigurePair, OpenCause, OpenRow, Words
+from node.overview.wording import join_words, words
 
 ROWS_MAX = 50
 KEY_CHARACTERS = 12
-
-_UNEXPLAINED = (
-    Words(en="Open; the explanation is unavailable", ja="未了（理由を表示できません）"),
-    Words(
-        en="Your service provider has been told of the error.",
-        ja="エラーはサービスプロバイダーに通知済みです。",
-    ),
-    Words(en="Compare both sides' figures.", ja="双方の内容を確認してください。"),
-)
 
 SilenceOf = Callable[[str], Words | None]
 
@@ -121,19 +113,18 @@ def cause_of(
 
 def _cause(group: Group, rows_max: int, on_error: OnError | None) -> OpenCause:
     try:
-        title = Words(en=english.title(group), ja=japanese.title(group))
-        text, step = Words(en=english.text(group), ja=japanese.text(group)), _step(group)
+        title, text, step = break_texts.title(group), break_texts.extent(group), break_texts.next_step(group)
     except Exception as error:
         if on_error is None:
             raise
         on_error(f"explaining trade {group.trades[0].id}", WITHOUT_EXPLANATION, error)
-        title, text, step = _UNEXPLAINED
+        title, text, step = map(words, ("break_unexplained", "break_unexplained_text", "step_unexplained"))
     places = _places(group)
     worth = group.worth
     return OpenCause(
         key=key_of(group),
         acts=group.acts,
-        whose=Words(en=english.whose_turn(group), ja=japanese.whose_turn(group)),
+        whose=break_texts.acting_party(group.acts, group.name, group.reason.kind),
         one_sided=group.reason.kind is Kind.ONE_SIDED and group.acts is Acts.YOU,
         counterparty=group.name,
         counterparty_lei=group.counterparty,
@@ -155,13 +146,7 @@ def _after_silence(cause: OpenCause, reason: Reason, silence_of: SilenceOf) -> O
     silence = silence_of(cause.counterparty_lei) if is_awaited else None
     if silence is None:
         return cause
-    text = Words(en=f"{cause.text.en} {silence.en}", ja=f"{cause.text.ja}。{silence.ja}")
-    return cause.model_copy(update={"text": text})
-
-
-def _step(group: Group) -> Words | None:
-    en, ja = english.step(group), japanese.step(group)
-    return Words(en=en, ja=ja) if en else None
+    return cause.model_copy(update={"text": join_words("join_clauses", (cause.text, silence))})
 
 
 def key_of(group: Group) -> str:
@@ -180,7 +165,7 @@ def figures_of(trade: OpenTrade, reader: Role) -> Iterator[FigurePair]:
         if each.field == "fees":
             yield from _fees_of(account, each, reader)
         elif each.field not in REFUSING:
-            name = Words(en=english.name_of(each.field), ja=japanese.name_of(each.field))
+            name = break_texts.field_name(each.field)
             yield _pair(account, each, name, reader)
 
 
@@ -189,7 +174,7 @@ def _fees_of(account: str | None, fees: Difference, reader: Role) -> Iterator[Fi
     for kind in FeeKind:
         both = fee_in(fees.broker, kind.value), fee_in(fees.investor, kind.value)
         if both[0] != both[1]:
-            name = Words(en=english.name_of(kind.value), ja=japanese.name_of(kind.value))
+            name = break_texts.field_name(kind.value)
             yield _pair(account, Parted(account, fees.field, *both), name, reader)
 
 

@@ -12,13 +12,15 @@ from canonical.message import Role
 from canonical.result import OUTCOME, Difference, Result, TradeStatus, is_told_alone
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing
+from canonical.settlement.quantity_type import DOUBTS
 from canonical.settlement.would_fail import DISPUTED, Turn, knows_best
 from node.inspection.view import View
-from node.overview import failing_words as words
+from node.overview.break_texts import acting_party
 from node.overview.facts import Reader
-from node.overview.failing_words import Said
+from node.overview.failing_words import Said, describe_detail, describe_fail, detail_name
 from node.overview.settlement_exceptions import list_exceptions
-from node.overview.today import Acts, OpenCause, OpenRow, Words
+from node.overview.today import Acts, OpenCause, OpenRow
+from node.overview.wording import words
 from node.settlement.completing import disputes_about
 from node.settlement.shown import Settling, settling
 from node.store.store import each
@@ -88,7 +90,9 @@ def troubles(
     for held in (one for one in instructed if is_agreed and DISPUTED in one.lacks):
         for field, yours, theirs in disputes_about(view.connection, held.reference):
             lacks.add((held.account, field))
-            said = words.disputed(field, other, yours, theirs)
+            said = describe_fail(
+                "fail_disputed", detail=detail_name(field), name=other, yours=yours, theirs=theirs
+            )
             acts = Acts.BOTH if knows_best(field) is None else Acts.THEY
             yield Trouble(trade, held.account, field, acts, said, yours, theirs)
     for account, one in _told_alone(view, trade) if is_agreed and not is_late else ():
@@ -120,11 +124,12 @@ def _of_detail(trade: IndexedTrade, account: str | None, one: Difference, reader
     yours, theirs = (one.broker, one.investor) if reader is Role.BROKER else (one.investor, one.broker)
     if not (yours or theirs):
         acts = Acts.BOTH if owner is None else Acts.YOU if owner is reader else Acts.THEY
-        return Trouble(trade, account, one.field, acts, words.unstated(one.field, acts, name))
+        return Trouble(
+            trade, account, one.field, acts, describe_detail("fail_unstated", one.field, acts, name)
+        )
     acts = Acts.BOTH if owner is None else Acts.THEY if owner is reader else Acts.YOU
-    return Trouble(
-        trade, account, one.field, acts, words.unlike(one.field, acts, name, yours, theirs), yours, theirs
-    )
+    said = describe_detail("fail_differs", one.field, acts, name, yours=yours, theirs=theirs)
+    return Trouble(trade, account, one.field, acts, said, yours, theirs)
 
 
 _TURNS = {Turn.OURS: Acts.YOU, Turn.THEIRS: Acts.THEY, Turn.BOTH: Acts.BOTH}
@@ -132,31 +137,32 @@ _TURNS = {Turn.OURS: Acts.YOU, Turn.THEIRS: Acts.THEY, Turn.BOTH: Acts.BOTH}
 
 def _instructed(trade: IndexedTrade, one: Settling, reader: Role, name: str) -> Iterator[Trouble]:
     """Why the reader's own custodian does not carry an instruction out."""
-    why = one.why[0] if one.why else ("", "")
+    why = tuple(text and f": {text}" for text in one.why[0]) if one.why else ""
     if one.is_second:
-        yield Trouble(trade, one.account, None, Acts.YOU, words.settles_twice())
+        yield Trouble(trade, one.account, None, Acts.YOU, describe_fail("fail_twice"))
     for found in list_exceptions(one, reader, name):
         yield Trouble(trade, one.account, *found)
     match one.standing:
         case Standing.INCOMPLETE if one.doubt is not None:
-            yield Trouble(trade, one.account, None, Acts.YOU, words.kind_in_doubt(one.doubt))
+            reason, remedy = DOUBTS[one.doubt]
+            said = describe_fail("fail_kind_in_doubt", reason=reason, remedy=remedy)
+            yield Trouble(trade, one.account, None, Acts.YOU, said)
         case Standing.INCOMPLETE:
             for field in (field for field in one.lacks if field != DISPUTED):
                 acts = _of_owner(knows_best(field), reader)
-                yield Trouble(trade, one.account, field, acts, words.missing(field, acts, name))
+                yield Trouble(
+                    trade, one.account, field, acts, describe_detail("fail_missing", field, acts, name)
+                )
         case Standing.REFUSED if one.state is not State.REFUSED_BY_NETWORK:
-            yield Trouble(trade, one.account, None, Acts.YOU, words.refused(why))
+            yield Trouble(trade, one.account, None, Acts.YOU, describe_fail("fail_rejected", reason=why))
         case Standing.KEPT:
-            is_agreed = trade.status is TradeStatus.MATCH_AGREED
-            said = (
-                words.settled_before(name, is_agreed=is_agreed)
-                if one.settled or one.discrepancies
-                else words.kept(is_agreed=is_agreed)
-            )
-            yield Trouble(trade, one.account, None, Acts.YOU, said)
+            code = "fail_settled" if one.settled or one.discrepancies else "fail_kept"
+            code += "_agreed" if trade.status is TradeStatus.MATCH_AGREED else "_cancelled"
+            yield Trouble(trade, one.account, None, Acts.YOU, describe_fail(code, name=name))
         case Standing.INSTRUCTED if one.turn is not Turn.NOBODY:
             acts = _TURNS[one.turn]
-            yield Trouble(trade, one.account, None, acts, words.reported(acts, name, why))
+            said = describe_fail(f"fail_pending_{acts}", name=name, reason=why)
+            yield Trouble(trade, one.account, None, acts, said)
 
 
 def _of_owner(owner: Role | None, reader: Role) -> Acts:
@@ -170,21 +176,17 @@ def _cause(
 ) -> OpenCause:
     first, name = found[0], reader.name(other)
     count = len({one.trade.id for one in found})
-    whose = {
-        Acts.YOU: Words(en="you", ja="貴社"),
-        Acts.THEY: Words(en=name, ja=name),
-        Acts.BOTH: Words(en=f"you and {name}", ja=f"貴社と{name}"),
-    }
+    due = min(one.trade.settlement_date for one in found)
     return OpenCause(
         key=key_of(other, first.said),
         acts=first.acts,
-        whose=whose[first.acts],
+        whose=acting_party(first.acts, name),
         one_sided=False,
         counterparty=name,
         counterparty_lei=other,
         count=count,
         title=first.said.title,
-        text=words.settles(min(one.trade.settlement_date for one in found), count, day),
+        text=words("fail_overdue" if due < day else "fail_due", count=count, day=due),
         step=first.said.step,
         amount=None,
         currency=None,

@@ -1,4 +1,4 @@
-"""Exceptions of a fund's instruction, in English and Japanese: what is wrong, and who acts."""
+"""Exceptions of a fund's instruction: what is wrong, and who acts."""
 
 from collections.abc import Iterator
 from typing import NamedTuple
@@ -8,8 +8,8 @@ from canonical.settlement.lifecycle import State
 from canonical.settlement.reason_words import CONFIRMED_FIELDS
 from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import knows_best
-from node.overview.failing_words import Said, detail_names
-from node.overview.today import Acts, Words
+from node.overview.failing_words import Said, describe_detail, describe_fail
+from node.overview.today import Acts
 from node.settlement.holds import HoldReason
 from node.settlement.shown import Settling
 
@@ -26,88 +26,27 @@ def list_exceptions(fund: Settling, reader: Role, counterparty: str) -> Iterator
     """Yield a fund's differing confirmations, its reversal, the network's refusal and this node's hold."""
     yield from map(_differing, fund.discrepancies)
     if fund.state is State.REVERSED:
-        yield SettlementException(None, Acts.YOU, _REVERSED)
+        yield SettlementException(None, Acts.YOU, describe_fail("fail_reversed"))
     if fund.state is State.REFUSED_BY_NETWORK:
-        yield SettlementException(None, Acts.YOU, _refused_by_network(*fund.why[0]))
+        yield SettlementException(None, Acts.YOU, describe_fail("fail_network", reason=fund.why[0]))
     if fund.hold is None:
         return
     if fund.hold.reason is HoldReason.NO_CUSTODIAN:
-        yield SettlementException(None, Acts.YOU, _NO_CUSTODIAN)
+        yield SettlementException(None, Acts.YOU, describe_fail("fail_no_custodian"))
     elif fund.hold.reason is HoldReason.UNWRITABLE and fund.hold.details:
         yield from (_unwritable(field, reader, counterparty) for field in fund.hold.details)
     elif fund.hold.reason is HoldReason.UNWRITABLE:
-        yield SettlementException(None, Acts.YOU, _UNWRITTEN)
-
-
-_ASK_PROVIDER = Words(
-    en="Ask your service provider, also before you instruct in another way.",
-    ja="サービスプロバイダーに連絡してください。別の方法で指図する場合も事前に連絡してください。",
-)
-_NO_CUSTODIAN = Said(
-    Words(
-        en="Your custodian was not instructed: your service provider has no custodian for the fund.",
-        ja="サービスプロバイダーにこのファンドのカストディアンの設定がなく、指図を保留しています。",
-    ),
-    _ASK_PROVIDER,
-)
-_UNWRITTEN = Said(
-    Words(
-        en="Your custodian was not instructed: your service provider could not write the instruction.",
-        ja="サービスプロバイダーで指図を作成できず、カストディアンへの指図を保留しています。",
-    ),
-    _ASK_PROVIDER,
-)
-_REVERSED = Said(
-    Words(
-        en="Your custodian has reversed its confirmation: the trade has not settled.",
-        ja="カストディアンが決済通知を取り消しました。この約定は未決済です。",
-    ),
-    Words(en="Ask your custodian when it will settle.", ja="決済予定をカストディアンに確認してください。"),
-)
+        yield SettlementException(None, Acts.YOU, describe_fail("fail_unwritten"))
 
 
 def _differing(one: Discrepancy) -> SettlementException:
-    english, japanese = CONFIRMED_FIELDS.get(one.field, (one.field, one.field))
-    title = Words(
-        en=f"Your custodian confirms another {english}: {one.confirmed}, instructed {one.instructed}.",
-        ja=f"決済通知の{japanese}が指図と違います: 通知は{one.confirmed}、指図は{one.instructed}です。",
-    )
-    step = Words(
-        en="Have your custodian reverse the confirmation and correct it. Until then it does not count.",
-        ja="カストディアンに決済通知の取消と訂正を依頼してください。それまで決済済とは扱いません。",
-    )
-    return SettlementException(None, Acts.YOU, Said(title, step))
-
-
-def _refused_by_network(english: str, japanese: str) -> Said:
-    return Said(
-        Words(
-            en=f"Your custodian does not have the instruction: {english}.",
-            ja=f"指図がカストディアンに届いていません: {japanese}。",
-        ),
-        Words(
-            en="Have your service provider send it again, or correct the trade: then a new one leaves.",
-            ja="サービスプロバイダーに再送を依頼するか、約定を訂正してください。訂正すると新しい指図が送信されます。",
-        ),
-    )
+    field = CONFIRMED_FIELDS.get(one.field, one.field)
+    said = describe_fail("fail_discrepancy", field=field, confirmed=one.confirmed, instructed=one.instructed)
+    return SettlementException(None, Acts.YOU, said)
 
 
 def _unwritable(field: str, reader: Role, name: str) -> SettlementException:
     """Describe a settlement detail that the custodian's format cannot hold. Its owner corrects it."""
-    english, japanese = detail_names(field)
     owner = knows_best(field)
     acts = Acts.BOTH if owner is None else Acts.YOU if owner is reader else Acts.THEY
-    whose, whose_ja = {
-        Acts.YOU: (f"Your {english}", f"貴社の{japanese}"),
-        Acts.THEY: (f"The {english} of {name}", f"{name}の{japanese}"),
-        Acts.BOTH: (f"The {english}", japanese),
-    }[acts]
-    title = Words(
-        en=f"{whose} does not fit your custodian's format, so your custodian was not instructed.",
-        ja=f"{whose_ja}がカストディアンの電文形式に合わないため、指図を保留しています。",
-    )
-    step = Words(
-        en="Correct it in the trade: then the instruction leaves.",
-        ja="約定を訂正してください。訂正すると指図が送信されます。",
-    )
-    return SettlementException(field, acts, Said(title, None if acts is Acts.THEY else step))
+    return SettlementException(field, acts, describe_detail("fail_format", field, acts, name))

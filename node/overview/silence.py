@@ -11,6 +11,7 @@ from zoneinfo import ZoneInfo
 from node.inspection.said_at import said_at
 from node.inspection.view import View
 from node.overview.today import Words
+from node.overview.wording import words
 from node.register.in_market import Clock, clock_of
 from node.trade_index.index import TradeIndex
 
@@ -92,8 +93,5 @@ def told(silence: Silence) -> Words | None:
     last, usual = (f"{at:%H:%M}" if at else "" for at in (silence.last, silence.usual))
     if not last and not usual:
         return None
-    en = f"They have sent nothing {f'since {last}' if last else 'today'}"
-    ja = f"{last}以降の送信はありません" if last else "本日はまだ送信がありません"
-    if not usual:
-        return Words(en=f"{en}.", ja=ja)
-    return Words(en=f"{en}, and usually have sent all by {usual}.", ja=f"{ja}(通常は{usual}までに送信済)")
+    text = words("silence_since" if last else "silence_today", time=last)
+    return words("silence_usual", silence=text, time=usual) if usual else words("extent", text=text)

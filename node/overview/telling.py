@@ -14,7 +14,7 @@ from zoneinfo import ZoneInfo
 from canonical.result import TradeStatus
 from node.inspection.trades import trades_of
 from node.inspection.view import View
-from node.overview import english, japanese
+from node.overview.break_texts import describe_deal, field_name, headline
 from node.overview.causes import ROWS_MAX, cause_of, figures_of
 from node.overview.delayed import describe_delay, list_delays
 from node.overview.facts import OTHER, OpenTrade, Reader
@@ -27,6 +27,7 @@ from node.overview.ready_rows import ready_rows
 from node.overview.silence import told
 from node.overview.today import Acts, FigurePair, OpenCause, Today, Why, Words
 from node.overview.unknown_answers import unknown_answers
+from node.overview.wording import join_words, words
 from node.register.in_market import Clock, clock_of, deadlines_in
 from node.replica.application import entries_archived
 from node.trade_index.index import TradeIndex
@@ -99,11 +100,12 @@ def _headline(
 
     messages: of the reader's that wait for the ledger.
     """
-    left = deadline - at if deadline else None
-    en, ja = (
-        each.headline(*counts, left, is_past=is_past) + each.held_up(messages) for each in (english, japanese)
+    text = headline(*counts, deadline - at if deadline else None, is_past=is_past)
+    return (
+        join_words("join_sentences", (text, words("headline_unpublished", count=messages)))
+        if messages
+        else text
     )
-    return Words(en=en, ja=ja)
 
 
 def _silence(
@@ -146,8 +148,8 @@ def why(view: View, institution: str, reference: str, at: datetime) -> Why | Non
         else _failing(view, found[0], reader, institution)
     )
     correction = correction_of(group) if group is not None and group.parted else None
-    other, ended = reader.counterparty(trade), (english.ENDED, japanese.ENDED)
-    reason = told.title if told is not None else Words(en=ended[0][trade.status], ja=ended[1][trade.status])
+    other = reader.counterparty(trade)
+    reason = told.title if told is not None else words(f"ended_{trade.status}")
     return Why(
         trade=trade.id,
         status=trade.status,
@@ -156,7 +158,7 @@ def why(view: View, institution: str, reference: str, at: datetime) -> Why | Non
         counterparty_lei=other,
         trade_date=trade.trade_date,
         settlement_date=trade.settlement_date,
-        title=Words(en=english.deal(trade), ja=japanese.deal(trade)),
+        title=describe_deal(trade),
         reason=reason,
         cause=told.key if told is not None else None,
         acts=told.acts if told is not None else None,
@@ -179,11 +181,7 @@ def _failing(view: View, trade: IndexedTrade, reader: Reader, institution: str) 
     for cause in failing(view, [trade], reader, institution, ROWS_MAX):
         if trade.status in _GONE:
             return cause
-        title = Words(
-            en=f"Both sides agree, and it would not settle. {cause.title.en}",
-            ja=f"照合済ですが、このままでは決済できません。{cause.title.ja}",
-        )
-        return cause.model_copy(update={"title": title})
+        return cause.model_copy(update={"title": words("fail_agreed", title=cause.title)})
     return None
 
 
@@ -191,7 +189,7 @@ def _details(cause: OpenCause | None) -> Iterator[FigurePair]:
     """The settlement details that differ, of an agreed trade."""
     for row in cause.rows if cause is not None else ():
         if row.field is not None:
-            name = Words(en=english.name_of(row.field), ja=japanese.name_of(row.field))
+            name = field_name(row.field)
             yield FigurePair(
                 account=row.account, field=row.field, name=name, yours=row.yours, theirs=row.theirs
             )

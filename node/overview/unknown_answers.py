@@ -10,9 +10,10 @@ from zoneinfo import ZoneInfo
 
 from canonical.problems import Problem, Rule
 from node.inspection.view import View
-from node.overview import failing_words as words
 from node.overview.failing import key_of
-from node.overview.today import Acts, OpenCause, Words
+from node.overview.failing_words import describe_fail
+from node.overview.today import Acts, OpenCause
+from node.overview.wording import words
 from node.register.ledger_time import moment
 from node.store.store import each
 
@@ -41,17 +42,17 @@ def unknown_answers(view: View, institution: str, day: date) -> Iterator[OpenCau
 
 
 def _cause(client: str, institution: str, about: str, came: datetime) -> OpenCause:
-    said = words.unknown(about, client)
+    said = describe_fail("fail_unknown", reference=about, custodian=client)
     return OpenCause(
         key=key_of(client, said),
         acts=Acts.YOU,
-        whose=Words(en="you", ja="貴社"),
+        whose=words("party_you"),
         one_sided=False,
         counterparty=client,
         counterparty_lei=institution,
         count=1,
         title=said.title,
-        text=Words(en=f"It came at {came:%H:%M}.", ja=f"{came:%H:%M}受信。"),
+        text=words("fail_unknown_text", time=came),
         step=said.step,
         amount=None,
         currency=None,

@@ -21,13 +21,14 @@ from pydantic_core import from_json
 from canonical.problems import Problem, Rule
 from node.inspection.said_at import Hours
 from node.inspection.view import View
-from node.overview import english, japanese
+from node.overview.break_texts import describe_problem
 from node.overview.facts import Refusal
 from node.overview.failing import KEY_CHARACTERS
 from node.overview.failing_words import Said
 from node.overview.refusals import NUMBER_CHARACTERS_MIN, Refusals, Refused
 from node.overview.resent import Deal, deal_in, says_again
 from node.overview.today import Acts, OpenCause, Words
+from node.overview.wording import join_words, untranslated, words
 from node.register.ledger_time import microseconds_of
 from node.replica.application import entries_archived
 from node.store.store import each
@@ -177,18 +178,12 @@ def _words(refusals: Sequence[Refusal]) -> tuple[Said, Words]:
     names = list(dict.fromkeys(one.called for one in refusals))
     first, more = _first(refusals[0]), len(names) - NAMED_MAX
     is_one = len(refusals) == 1  # several have the same fault in other lines
-    en, ja = (each.fault(first, with_line=is_one) if first else "" for each in (english, japanese))
-    is_right = first is not None and first.rule is Rule.UNAVAILABLE
-    en_step = english.SEND_LATER if is_right else english.SEND_AGAIN
-    step = Words(en=en_step, ja=japanese.SEND_LATER if is_right else japanese.SEND_AGAIN)
+    fault = describe_problem(first, with_line=is_one) if first else untranslated("")
+    step = words("step_later" if first is not None and first.rule is Rule.UNAVAILABLE else "step_refused")
     if is_one:
-        called = {"called": names[0]}
-        title = Words(en=english.NOT_ACCEPTED.format(**called), ja=japanese.NOT_ACCEPTED.format(**called))
-        return Said(title, step), Words(en=en, ja=ja)
-    title = Words(
-        en=f"{len(refusals):,} of your messages were not accepted.",
-        ja=f"貴社送信分{len(refusals):,}件がエラーになっています",
-    )
-    they = ", ".join(names[:NAMED_MAX]) + (f" and {more:,} more" if more > 0 else "")
-    named = "、".join(names[:NAMED_MAX]) + (f" ほか{more:,}件" if more > 0 else "")
-    return Said(title, step), Words(en=f"{en} They are {they}.", ja=f"{ja}({named})")
+        return Said(words("break_refused_own", reference=names[0]), step), fault
+    named = join_words("join_comma", map(untranslated, names[:NAMED_MAX]))
+    if more > 0:
+        named = words("and_more", names=named, count=more)
+    title = words("break_refused_many", count=len(refusals))
+    return Said(title, step), words("break_refused_names", fault=fault, names=named)

@@ -21,7 +21,7 @@ from canonical.message import Kind, Role
 from canonical.result import Difference, parting
 from canonical.rules import SETTLEMENT_FIELDS
 from node.api.shown_trades import FundShown, SaidOfTrade, TradeShown
-from node.overview import english, japanese
+from node.overview.break_texts import field_name
 from node.overview.facts import OTHER
 from node.overview.today import Words
 from node.overview.values import format_value
@@ -236,7 +236,8 @@ def name_of(field: str) -> Words:
     if field.startswith("fee "):
         kind = FeeKind(field.removeprefix("fee "))
         return Words(en=_upper(ENGLISH_FEES[kind]), ja=JAPANESE_FEES[kind])
-    return Words(en=_upper(english.name_of(field)), ja=japanese.name_of(field))
+    name = field_name(field)
+    return Words(en=_upper(name.en), ja=name.ja)
 
 
 def _upper(words: str) -> str:

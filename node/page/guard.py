@@ -15,8 +15,9 @@ from urllib.parse import parse_qsl, quote
 from adapters.links.http.call import FORM, Call, RefusedError, Reply, Route, refused
 from adapters.links.http.peers import neighbourhood
 from adapters.links.http.streams import EVENT_STREAM, event
+from adapters.messages import LANGUAGES
 from node.clients.reading_rights import Right
-from node.page.showing import HEADERS, LANGUAGES, page
+from node.page.showing import HEADERS, page
 from node.page.uploads import fields_in
 from node.page.views import Reader
 from node.people.origins import Origin, origins_of

@@ -1,7 +1,6 @@
 """Makes HTML of what a view holds: templates, the words of each language, and figures as written."""
 
 import re
-import tomllib
 from collections.abc import Mapping
 from datetime import date, datetime, timedelta
 from decimal import Decimal
@@ -13,10 +12,10 @@ from typing import Any
 from jinja2 import DictLoader, Environment, StrictUndefined
 
 from adapters.links.http.call import Reply
+from adapters.messages import LANGUAGES, TEXTS
 from node.overview.today import Words
 
 HTML = "text/html; charset=utf-8"
-LANGUAGES = ("en", "ja")
 _FOLDER = Path(__file__).parent
 _DAY = re.compile(r"\d{4}-\d\d-\d\d")
 _FRAME = {"reader": None, "tabs": (), "path": "/", "here": "", "can_search": False}
@@ -35,12 +34,7 @@ class Sayings:
 
     def __init__(self, language: str) -> None:
         self.language = language
-        files = sorted((_FOLDER / "words").glob(f"*.{language}.toml"))
-        self.texts: Mapping[str, str] = {
-            name: text
-            for file in files
-            for name, text in tomllib.loads(file.read_text(encoding="utf-8")).items()
-        }
+        self.texts = TEXTS[language]
 
     def __call__(self, name: str, /, **values: object) -> str:
         """One text. Numbers are written as people write them."""
@@ -113,13 +107,11 @@ def _environment() -> Environment:
 
 
 def read_all() -> None:
-    """Read templates and words now: later, those of another release may lie there.
+    """Read the templates now: later, those of another release may lie there.
 
     Each template is compiled when it is first used: all of them take a second.
     """
     _environment()
-    for language in LANGUAGES:
-        sayings(language)
 
 
 def grouped(text: str) -> str:

@@ -15,6 +15,7 @@ from typing import Any
 
 from adapters.links.http.call import Call, Reply, Route
 from adapters.links.http.streams import EVENT_STREAM, HEARTBEAT, HEARTBEAT_SECONDS, event
+from adapters.messages import LANGUAGES
 from node.page import (
     accept_view,
     acts_view,
@@ -34,7 +35,7 @@ from node.page import (
 from node.page.asking import Asking
 from node.page.changes import Changes
 from node.page.guard import own_path
-from node.page.showing import LANGUAGES, page, read_all
+from node.page.showing import page, read_all
 from node.page.signing_in import SigningIn
 from node.page.sources import Sources
 from node.page.views import Reader, Shown, View

@@ -1,7 +1,6 @@
 """Today: how many trades are open, which of them need the reader, how long there is, and what closes most."""
 
 import json
-import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
@@ -12,6 +11,7 @@ from urllib.parse import quote, urlencode
 from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import Call, Reply, asked_in
+from adapters.messages import render
 from canonical.diagnosis.cause import FIGURES
 from canonical.diagnosis.written import grouped
 from canonical.result import TradeStatus
@@ -199,7 +199,7 @@ async def _today(
         "hands_first": HANDS_FIRST,
         "hands_max": HANDS_MAX,
         "waiting": await waiting_for(sources, reader),
-        "headline": emphasised(told(found.headline, reader.language), reader.language),
+        "headline": emphasised(found, reader.language),
         "at": found.at.astimezone(zoned).replace(second=0, microsecond=0),  # nothing changes in between
         "deadline": found.deadline and found.deadline.astimezone(zoned),
         "zone": zone,
@@ -248,14 +248,10 @@ _ENDED = {
 }
 
 
-def emphasised(headline: str, language: str) -> tuple[str, str, str]:
+def emphasised(found: Today, language: str) -> tuple[str, str, str]:
     """The headline in three: what needs the reader stands in the middle, if anything does."""
-    found = _NEEDS[language].search(headline)
-    first, end = found.span() if found else (len(headline), len(headline))
-    return headline[:first], headline[first:end], headline[end:]
-
-
-_NEEDS = {"en": re.compile(r"[\d,]+ needs? you"), "ja": re.compile(r"[\d,]+件は貴社の対応待ち")}
+    needs_you = render(language, "headline_needs_you", count=found.needs_you)
+    return told(found.headline, language).partition(needs_you)
 
 
 def _link(asked: Asked, **others: str) -> str:

@@ -16,7 +16,7 @@ from node.desk.topic import Told
 from node.inspection.calculated import calculated_now
 from node.inspection.trades import agreed_with, corrected_by
 from node.inspection.view import View as Store
-from node.overview import english, japanese
+from node.overview.break_texts import describe_deal
 from node.overview.facts import OTHER, OpenTrade
 from node.overview.reasons import Kind
 from node.overview.telling import why
@@ -186,7 +186,7 @@ def _title(store: Store, trade: ListedTrade, at: datetime) -> Words:
         quantity=trade.quantity,
         price=trade.price,
     )
-    return Words(en=english.deal(deal), ja=japanese.deal(deal))
+    return describe_deal(deal)
 
 
 def _beside(store: Store, rights: Rights, shown: TradeShown, reader: Role) -> Iterator[Beside]:

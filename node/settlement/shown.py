@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from decimal import Decimal
 
+from adapters.messages import render_both
 from canonical.amounts import Money
 from canonical.settlement.answer import Stage
 from canonical.settlement.lifecycle import State, delivered
@@ -18,20 +19,6 @@ from node.settlement.records import DELIVERED, InstructionRecord, load_funds
 from node.store.store import each
 
 _IS_DELIVERED = f"SELECT {DELIVERED} FROM instruction WHERE reference = ?"  # noqa: S608 - a constant
-_HOLDS = {
-    HoldReason.NO_CUSTODIAN: (
-        "no custodian was told yet, as the service provider has no file of the one that holds the fund",
-        "サービスプロバイダーにこのファンドのカストディアンの設定がなく、まだ指図していません",
-    ),
-    HoldReason.UNWRITABLE: (
-        "it cannot be written in the custodian's format",
-        "カストディアンの電文形式で作成できません",
-    ),
-    HoldReason.DISMISSED: (
-        "the service provider will not send it: instruct the custodian by hand",
-        "サービスプロバイダーからは送信されません。カストディアンへ直接指図してください",
-    ),
-}
 _STUCK = (Standing.REFUSED, Standing.KEPT)
 
 
@@ -130,14 +117,13 @@ def _reasons(record: InstructionRecord) -> Iterator[tuple[str, str]]:
         yield from (in_words(one.code, one.text) for one in progress.status.reasons)
     yield from (discrepancy_in_words(*one) for one in progress.discrepancies)
     for code in progress.unknown_codes:
-        yield f"the custodian reports the status {code}", f"カストディアンからの状況コード: {code}"
+        yield render_both("custodian_status", status=code)
 
 
 def _hold_in_words(hold: Hold | None) -> Iterator[tuple[str, str]]:
     if hold is not None and hold.doubt is not None:
-        (reason, reason_ja), (step, step_ja) = DOUBTS[hold.doubt]
-        yield f"{reason}; {step}", f"{reason_ja}。{step_ja}"
+        reason, remedy = DOUBTS[hold.doubt]
+        yield render_both("hold_doubt", reason=reason, remedy=remedy)
     elif hold is not None:
         details = f" ({', '.join(hold.details)})" if hold.details else ""
-        english, japanese = _HOLDS[hold.reason]
-        yield english + details, japanese + details
+        yield render_both(f"hold_{hold.reason}", details=details)

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from node.commands.today import in_japanese, references_of
+from node.commands.today import references_of, terminal_language
 from node.overview.today import OpenCause, OpenRow
 
 
@@ -28,13 +28,13 @@ def test_the_terminal_s_language_counts_where_none_is_asked_for(
         monkeypatch.delenv(name, raising=False)
     for name, value in terminal.items():
         monkeypatch.setenv(name, value)
-    assert in_japanese(asked=asked) is japanese
+    assert terminal_language(japanese=asked) == ("ja" if japanese else "en")
 
 
 def test_of_two_trades_that_are_not_one_yet_the_readers_is_named():
     """Both count as open, and each pair has one row."""
     rows = tuple(OpenRow.model_construct(trade=str(n), reference=f"A{n}") for n in range(5))
     pairs = OpenCause.model_construct(count=10, rows=rows, more=0)
-    assert references_of(pairs, japanese=False) == "A0, A1, A2 and 2 more"
+    assert references_of(pairs, "en") == "A0, A1, A2 and 2 more"
     many = OpenCause.model_construct(count=40, rows=rows, more=35)
-    assert references_of(many, japanese=True) == "A0, A1, A2 ほか37件"
+    assert references_of(many, "ja") == "A0, A1, A2 ほか37件"

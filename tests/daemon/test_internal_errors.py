@@ -33,7 +33,7 @@ from node.daemon.reloading import Outcome
 from node.inbound import processing, reading_beside
 from node.inspection.trade_trace import trace
 from node.monitoring.client_habits import ClientHabits
-from node.overview import english
+from node.overview import break_texts
 from node.overview.telling import today, why
 from node.recovery.restore import restore_store
 from node.replica import looking_ahead
@@ -149,7 +149,7 @@ async def test_today_shows_both_figures_where_its_wording_fails(
 ):
     async with running(scene):
         await mismatched(scene)
-        Bug(monkeypatch, english, "title")
+        Bug(monkeypatch, break_texts, "title")
         with TradeIndex(scene.sp1.folder) as index, seen(scene.sp1) as view:
             [cause] = today(view, index, BROKER, DAY, NOW).causes
         assert (cause.rows[0].yours, cause.rows[0].theirs) == ("56910", "56900")

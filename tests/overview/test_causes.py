@@ -22,11 +22,11 @@ from canonical.result import (
     TradeStatus,
 )
 from canonical.trade import Side
-from node.overview import english, japanese
+from node.overview.break_texts import describe_problem, field_name, headline
 from node.overview.causes import causes
 from node.overview.facts import Held, Lack, OpenTrade, Reader, Refusal
 from node.overview.reasons import REFUSING
-from node.overview.today import Acts, OpenCause
+from node.overview.today import Acts, OpenCause, Words
 
 BROKER, MANAGER = "5493001KJTIIGC8Y1R12", "529900T8BM49AURSDO55"
 NAMES = {BROKER: "Example Securities", MANAGER: "Example Asset Management"}
@@ -269,7 +269,7 @@ def test_each_kind(known: dict[str, Any], acts: str, en: str, ja: str):
 
 
 def test_what_a_side_refuses_has_a_japanese_name():
-    assert [japanese.name_of(field) for field in REFUSING] == ["承認", "回答"]
+    assert [field_name(field).ja for field in REFUSING] == ["承認", "回答"]
 
 
 def test_what_was_refused_is_known_to_its_sender_alone():
@@ -297,8 +297,8 @@ def test_what_is_wrong_with_a_message_is_told_with_its_place(
     field: str, line: int | None, text: str, en: str, ja: str
 ):
     problem = Problem(field=field, line=line, rule=Rule.UNDECODABLE, text=text)
-    assert english.fault(problem) == en
-    assert japanese.fault(problem).startswith(ja)
+    assert describe_problem(problem).en == en
+    assert describe_problem(problem).ja.startswith(ja)
 
 
 def test_one_habit_is_one_cause_with_its_money():
@@ -362,7 +362,7 @@ def test_the_step_has_the_figures_that_close_it():
 def test_the_day_is_a_sentence(figures: tuple[int, int, int, int | None], en: str, ja: str):
     *counts, minutes = figures
     left = timedelta(minutes=minutes) if minutes is not None else None
-    assert (english.headline(*counts, left), japanese.headline(*counts, left)) == (en, ja)
+    assert headline(*counts, left) == Words(en=en, ja=ja)
 
 
 def test_each_trade_stands_once_and_what_needs_the_reader_first():

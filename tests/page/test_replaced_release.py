@@ -15,8 +15,7 @@ from node.page import showing
 def release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     """The folder of a release that can go."""
     folder = tmp_path / "release"
-    for name in ("templates", "words"):
-        shutil.copytree(showing._FOLDER / name, folder / name)
+    shutil.copytree(showing._FOLDER / "templates", folder / "templates")
     kept = showing._environment, showing.sayings
     monkeypatch.setattr(showing, "_FOLDER", folder)
     for one in kept:

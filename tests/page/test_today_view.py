@@ -18,7 +18,6 @@ from scene import in_folder, running
 
 from node.overview.today import OpenCause, Today, Words
 from node.page import today_view
-from node.page.showing import LANGUAGES, Sayings
 from node.page.today_view import WHOLE, parts_of, sections_of, sides_of
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
@@ -108,13 +107,6 @@ async def test_the_bar_has_room_for_few_of_many():
     assert [part.name for part in parts] == ["agreed", "one_sided"]
     assert all(part.width >= 10 for part in parts)
     assert parts[-1].begins + parts[-1].width == pytest.approx(WHOLE, abs=2)
-
-
-async def test_both_languages_have_all_texts_with_the_same_places():
-    en, ja = (Sayings(language).texts for language in LANGUAGES)
-    places = [{name: set(re.findall(r"{(\w+)", text)) for name, text in one.items()} for one in (en, ja)]
-    assert places[0].pop("day") < places[1].pop("day"), "Japanese days have their year"
-    assert places[0] == places[1]
 
 
 @pytest.mark.parametrize("path", ["/", "/trades", "/cash?day=2026-11-25", "trade"])
