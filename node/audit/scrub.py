@@ -18,6 +18,7 @@ from typing import Any
 from node.base.printed import PrintedModel
 from node.ledger.block import Block, BlockInvalidError, block_digest
 from node.replica.replica import Head, head
+from node.store import archive_table
 from node.store.integrity import BLOCKS, MESSAGES, structure, unlike_digest
 from node.store.sealed_days import SealedDays
 from node.store.store import each
@@ -232,7 +233,6 @@ def _ends(connection: sqlite3.Connection) -> tuple[Head, int]:
     """The node's head and the last block that is archived, of one moment."""
     connection.execute("BEGIN")
     try:
-        (last,) = connection.execute("SELECT COALESCE(MAX(sequence), 0) FROM archive").fetchone()
-        return head(connection), last
+        return head(connection), archive_table.last_sequence(connection)
     finally:
         connection.execute("COMMIT")

@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 from node.base import cbor
 from node.network.network_file import Network
 from node.setup.settings import SettingsError
+from node.store import archive_table
 from node.store.connections import connect
 from node.store.file import CACHE_KIB, SCHEMA, as_store_error
 from node.store.store import STORE_FILE, Job, Result, Store, each, read_store, setting
@@ -27,7 +28,6 @@ _BLOCKS = (  # with types for certain, also where the file is damaged
     "SELECT sequence, CAST(block AS BLOB), digest, sp, seq, CAST(first AS INTEGER), CAST(entries AS INTEGER),"
     " fault, state, time FROM archive WHERE sequence > ? ORDER BY sequence LIMIT ?"
 )
-_HOLDING = "SELECT block, first FROM archive WHERE first <= ? AND entries > 0 ORDER BY first DESC LIMIT 1"
 
 
 class StoredBlock(NamedTuple):
@@ -63,7 +63,7 @@ class Source:
 
     def height(self) -> int:
         """The sequence of the last block, now."""
-        return int(self.one("SELECT COALESCE(MAX(sequence), 0) FROM archive"))
+        return archive_table.last_sequence(self.connection)
 
     def blocks(self, after: int) -> list[StoredBlock]:
         """The next blocks, a few."""
@@ -78,9 +78,9 @@ class Source:
 
     def entry_at(self, position: int) -> bytes | None:
         """The entry at a position, as the archive has it."""
-        row = self.connection.execute(_HOLDING, (position,)).fetchone()
-        entries = cbor.decode_byte_strings(row[0])[1:] if row is not None else []
-        return entries[position - row[1]] if row is not None and position - row[1] < len(entries) else None
+        for first, block in archive_table.block_holding(self.connection, position):
+            return next(iter(cbor.decode_byte_strings(block)[1 + position - first :]), None)
+        return None
 
     def freeze(self) -> None:
         """From here on, read as of one moment."""

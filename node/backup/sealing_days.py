@@ -30,9 +30,8 @@ from node.backup.gently import Gently
 from node.base.boxes import KEY_BYTES, Boxes
 from node.ledger.tree import root
 from node.register.ledger_time import microseconds_of, moment
-from node.replica.replica import empty_sealed_blocks
 from node.setup.settings import NodeSettings, OldDaysSettings
-from node.store import delivery_table, raw_table
+from node.store import archive_table, delivery_table, raw_table
 from node.store.connections import connect
 from node.store.sealed_days import (
     BLOCKS,
@@ -341,7 +340,7 @@ def _compared(
 def _empty(connection: sqlite3.Connection, kind: str, rows: list[Emptied]) -> int:
     """Leave the contents of these rows to the file. A delivery that is to go out again stays."""
     if kind == BLOCKS:
-        return empty_sealed_blocks(connection, [sequence for _, sequence in rows])
+        return archive_table.empty_sealed(connection, [sequence for _, sequence in rows])
     return (raw_table.empty_sealed if kind == "raw" else delivery_table.empty_sealed)(connection, rows)
 
 

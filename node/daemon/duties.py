@@ -22,10 +22,11 @@ from node.network.act import Installed, encode_act
 from node.network.network_file import delegation_id
 from node.publishing.outbox import is_queued, queue_public
 from node.register.ledger_time import Clock, machine_clock
-from node.replica.application import Handlers, entries_archived
+from node.replica.application import Handlers
 from node.replica.reminders import Reminders
 from node.settlement.silent_custodians import tell_silent_custodians
 from node.sheets.kept import delete_expired_uploads, delete_uploads
+from node.store.archive_table import entries_archived
 from node.store.decided_table import waiting_for_the_other_side
 from node.store.store import Job, Result, Store
 

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from node.base import cbor
 from node.ledger.ledger import Ledger, LedgerUnavailableError
+from node.replica.checkpoints import signed_size
 from node.store.alarms import is_raised
 from node.store.store import setting
 
@@ -62,8 +63,7 @@ class SilentMembers:
         traffic, now = int(setting(connection, "traffic") or 0), self._seconds()
         before, self._silent = self._silent, {}
         for sp in members:
-            query = "SELECT MAX(size) FROM checkpoint WHERE sp = ?"
-            signed = connection.execute(query, (sp,)).fetchone()[0] or 0
+            signed = signed_size(connection, sp)
             if sp != self._sp and (sp in away or signed < traffic):
                 known = before.get(sp)
                 goes_on = known is not None and (sp in away or signed < known.size)

@@ -38,12 +38,12 @@ from node.proofs.check import Verdict, verify
 from node.proofs.proof import MemberKey, Proof, ProofFault, ProofInvalidError
 from node.register.register import Register
 from node.register.stored import stored_register
+from node.store import archive_table
 from node.store.store import StoreError, each
 
 SIZES_MAX = 1_000  # how many checkpoints behind an entry are looked at: some minutes of traffic
 TRIED_MAX = 5
 
-_HOLDING = "SELECT first, block FROM archive WHERE first <= ? AND entries > 0 ORDER BY first DESC LIMIT 1"
 _SIZES = (
     "SELECT size, json_group_array(DISTINCT sp) FROM checkpoint WHERE agrees = 1 AND size > ?"
     " GROUP BY size ORDER BY size LIMIT ?"
@@ -104,7 +104,7 @@ def prove(connection: sqlite3.Connection, network: Network, position: int) -> Pr
 
 def stored_entry(connection: sqlite3.Connection, position: int) -> Stored:
     """The entry at a position. Raises NotFoundError."""
-    for first, block in each(connection, _HOLDING, position):
+    for first, block in archive_table.block_holding(connection, position):
         entries = cbor.decode_byte_strings(block)[1:]
         if position - first < len(entries):
             return Stored(entries[position - first], position - first, block)

@@ -245,3 +245,8 @@ def remove_with_keys(connection: sqlite3.Connection, key_ids: Collection[bytes])
     """Remove the attestations that would be sealed with these day secrets, also from blocks under way."""
     take_off(connection, key_ids)
     connection.executemany("DELETE FROM outbox WHERE key_id = ?", [(key_id,) for key_id in key_ids])
+
+
+def remove_all(connection: sqlite3.Connection) -> None:
+    """Empty the outbox, for a benchmark that runs without a ledger."""
+    connection.execute("DELETE FROM outbox")

@@ -24,6 +24,7 @@ from node.ledger.tree import root
 from node.publishing.flights import BlockKey
 from node.publishing.outbox import queue_public
 from node.register.register import Register
+from node.store import archive_table
 from node.store.alarms import clear_alarm, is_raised, raise_alarm
 from node.store.store import each, keep_setting, setting
 
@@ -108,7 +109,7 @@ class Checkpoints:
 
         Nodes that sign at the same moment sign different sizes: then all sign the largest.
         """
-        own = max(self._queued, self._signed(connection))
+        own = max(self._queued, signed_size(connection, self._sp))
         if self._traffic > own:
             return True
         sizes = each(
@@ -122,14 +123,14 @@ class Checkpoints:
 
     def is_overdue(self, connection: sqlite3.Connection) -> bool:
         """Whether so much of it has gathered that it is to be signed at once."""
-        return self._traffic - max(self._queued, self._signed(connection)) >= ENTRIES_PER_CHECKPOINT
+        return self._traffic - max(self._queued, signed_size(connection, self._sp)) >= ENTRIES_PER_CHECKPOINT
 
     def sign(self, connection: sqlite3.Connection) -> None:
         """Queue a checkpoint if one is due."""
         key = self._key.now()
         if key is None or not self.is_due(connection):
             return
-        size = self._others(connection) or self._size(connection)
+        size = self._others(connection) or archive_table.entries_archived(connection)
         checkpoint = self._own(connection, size)
         assert checkpoint is not None, "the end of a block has a state"
         queue_public(
@@ -155,12 +156,7 @@ class Checkpoints:
         ).fetchone()
         return int(row[0]) if row[0] is not None else None
 
-    def _signed(self, connection: sqlite3.Connection) -> int:
-        row = connection.execute("SELECT MAX(size) FROM checkpoint WHERE sp = ?", (self._sp,)).fetchone()
-        return int(row[0] or 0)
 
-    def _size(self, connection: sqlite3.Connection) -> int:
-        row = connection.execute(
-            "SELECT first + entries FROM archive ORDER BY sequence DESC LIMIT 1"
-        ).fetchone()
-        return int(row[0])
+def signed_size(connection: sqlite3.Connection, sp: str) -> int:
+    """Return the largest ledger size that an SP has signed; 0 if it has signed none."""
+    return int(connection.execute("SELECT MAX(size) FROM checkpoint WHERE sp = ?", (sp,)).fetchone()[0] or 0)

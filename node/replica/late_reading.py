@@ -8,7 +8,7 @@ from typing import NamedTuple
 from node.ledger.block import Block, archived_block
 from node.ledger.entry import EntryInvalidError, EntryKind, SealedEntry, decode_entry
 from node.sealing.sealing import SUITE
-from node.store import said_table
+from node.store import archive_table, said_table
 from node.store.sealed_days import BLOCKS, SealedDays
 from node.store.store import each, keep_setting, setting
 
@@ -86,7 +86,7 @@ def unread(connection: sqlite3.Connection) -> Unread | None:
     if kept is not None:
         after, upto = map(int, kept.split())
         return Unread(after, upto) if after < upto else None
-    (last,) = connection.execute("SELECT COALESCE(MAX(sequence), 0) FROM archive").fetchone()
+    last = archive_table.last_sequence(connection)
     query = (
         "SELECT COALESCE(MIN(sequence) - 1, 0) FROM archive"
         " WHERE time >= (SELECT time FROM archive ORDER BY sequence DESC LIMIT 1) - ?"

@@ -28,6 +28,7 @@ from node.register.register import Register
 from node.replica.application import EntryApplier
 from node.replica.looking_ahead import Ahead, Judged, Reached, is_worth_looking, look_ahead
 from node.replica.passed_over import PassedOverBlocks
+from node.store import archive_table
 from node.store.alarms import clear_alarm, tell_alarms
 from node.store.store import Store, keep_setting, setting, settings_matching
 
@@ -283,14 +284,11 @@ class Replica:
             self._passed_over.log(sequence, known, fault)
             kept = self._passed_over.kept(connection, raw, fault)
             known = known if kept is raw else (None, None)
-        connection.execute(
-            "INSERT INTO archive VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-            (sequence, kept, block_digest(raw), *known, size, entries, fault, _STATE_TO_COME, 0),
-        )
+        row = (sequence, kept, block_digest(raw), *known, size, entries, fault, _STATE_TO_COME, 0)
+        archive_table.insert(connection, row)
         if block is not None and counted:
             self._count(connection, size, block, raw)
-        after = (self._state(), self._time.now, sequence)
-        connection.execute("UPDATE archive SET state = ?, time = ? WHERE sequence = ?", after)
+        archive_table.set_state(connection, sequence, self._state(), self._time.now)
         return size + entries
 
     def _count(self, connection: sqlite3.Connection, size: int, block: Block, raw: bytes) -> None:
@@ -321,10 +319,7 @@ class Replica:
 
     def _repeated(self, connection: sqlite3.Connection, sequence: int, block: Block, raw: bytes) -> str:
         """Whether a block came twice, which is harmless, or its author signed two with one number."""
-        row = connection.execute(
-            "SELECT sequence, digest FROM archive WHERE sp = ? AND seq = ? AND fault IS NULL",
-            (block.sp, block.seq),
-        ).fetchone()
+        row = archive_table.counted_block(connection, block.sp, block.seq)
         if row is None or row[1] == block_digest(raw):
             return BlockFault.REPEATED.value
         self._passed_over.conflicting(connection, row[0], sequence, block, self._day())
@@ -378,9 +373,3 @@ async def _feed(ledger: Ledger, after: int, queue: "asyncio.Queue[tuple[int, byt
     async with aclosing(ledger.read(after)) as blocks:
         async for block in blocks:
             await queue.put(block)
-
-
-def empty_sealed_blocks(connection: sqlite3.Connection, sequences: list[int]) -> int:
-    """Drop the bytes of blocks that a sealed day's file holds, and return how many they are."""
-    query = "UPDATE archive SET block = x'' WHERE sequence = ?"
-    return connection.executemany(query, [(sequence,) for sequence in sequences]).rowcount

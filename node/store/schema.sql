@@ -1,5 +1,6 @@
 -- The store of one node: the archive of the ledger, what the node could read of it, and what waits to be done.
 -- Positions and times: positions count entries from 0; times are microseconds since 1970, UTC.
+-- One module writes each table: tests/project/test_table_owners.py names it.
 
 CREATE TABLE IF NOT EXISTS setting (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT;
 
@@ -35,8 +36,9 @@ CREATE TABLE IF NOT EXISTS part (
 ) STRICT;
 CREATE INDEX IF NOT EXISTS part_raw ON part (raw);
 
--- What this node submitted for its clients. source: digest of the raw bytes. echo: JSON, for answers. fate: what became
--- of it (node.history.fate). reference: what a message calls itself that this node alone has answered.
+-- The messages of this node's own clients, with their processing state. `said` has their contents. source: digest of
+-- the raw bytes. echo: JSON, the fields that answers repeat. fate: the state (node.history.fate). reference: the
+-- message's own, where this node answered it without the ledger.
 CREATE TABLE IF NOT EXISTS submission (
     source TEXT NOT NULL,
     client TEXT NOT NULL,
@@ -67,8 +69,8 @@ CREATE TABLE IF NOT EXISTS outbox (
 ) STRICT;
 CREATE INDEX IF NOT EXISTS outbox_attestation ON outbox (id) WHERE kind = 'attestation';
 
--- The blocks that are under way, one in each table (node.publishing.under_way). ids: a JSON list of the rows of the
--- outbox that it holds.
+-- This node's blocks that are published and not yet read back from the ledger: at most two, one in each table
+-- (node.publishing.under_way). ids: a JSON list of the block's outbox rows.
 CREATE TABLE IF NOT EXISTS flight (
     one INTEGER PRIMARY KEY CHECK (one = 1),
     seq INTEGER NOT NULL,
@@ -84,7 +86,7 @@ CREATE TABLE IF NOT EXISTS second_flight (
 
 -- Every block of the ledger. digest: SHA-256 of the block. first: the position of its first entry. fault: why it was
 -- passed over. state: the digest of all that is public, after it (node.replica). time: ledger time, after it
--- (node.ledger_time): the one that its entries have. The block is empty where it lies in the file of a sealed day.
+-- (node.register.ledger_time): the one that its entries have. The block is empty where it lies in the file of a sealed day.
 CREATE TABLE IF NOT EXISTS archive (
     sequence INTEGER PRIMARY KEY,
     block BLOB NOT NULL,
@@ -101,7 +103,7 @@ CREATE INDEX IF NOT EXISTS archive_position ON archive (first, entries);
 CREATE INDEX IF NOT EXISTS archive_fault ON archive (sequence) WHERE fault IS NOT NULL;
 CREATE INDEX IF NOT EXISTS archive_author ON archive (sp, seq);
 
--- The Merkle tree over all entries (node.tree).
+-- The Merkle tree over all entries (node.ledger.tree).
 CREATE TABLE IF NOT EXISTS tile (
     level INTEGER NOT NULL,
     number INTEGER NOT NULL,
@@ -120,7 +122,8 @@ CREATE TABLE IF NOT EXISTS checkpoint (
 CREATE INDEX IF NOT EXISTS checkpoint_size ON checkpoint (size, sp);
 CREATE INDEX IF NOT EXISTS checkpoint_sp ON checkpoint (sp, size);
 
--- Public acts, in order. day: of their block. fault: why one does not count.
+-- Governance acts, in ledger order: members, delegations, master data, rules. day: of their block. fault: why one does
+-- not count.
 CREATE TABLE IF NOT EXISTS act (
     position INTEGER PRIMARY KEY,
     sp TEXT NOT NULL,
@@ -129,6 +132,7 @@ CREATE TABLE IF NOT EXISTS act (
     in_effect INTEGER NOT NULL,
     fault TEXT
 ) STRICT;
+-- The public keys that SPs have announced for the coming days of an institution.
 CREATE TABLE IF NOT EXISTS announced (
     sp TEXT NOT NULL,
     delegation BLOB NOT NULL,
@@ -168,7 +172,8 @@ CREATE TABLE IF NOT EXISTS destroyed_key (
 -- The state of the contracts.
 CREATE TABLE IF NOT EXISTS state (key TEXT PRIMARY KEY, class TEXT NOT NULL, value TEXT NOT NULL) STRICT;
 
--- What this node could read: submissions, and the outcomes of contracts about them. sp: whose block carried it.
+-- The submissions that this node has decrypted from the ledger, from both sides of a trade. sender: the institution.
+-- source: digest of the client's message. fault: why it does not count. sp: whose block carried it.
 CREATE TABLE IF NOT EXISTS said (
     position INTEGER PRIMARY KEY,
     sender TEXT NOT NULL,
@@ -181,9 +186,9 @@ CREATE TABLE IF NOT EXISTS said (
 CREATE INDEX IF NOT EXISTS said_source ON said (source);
 CREATE INDEX IF NOT EXISTS said_key ON said (key_id);
 
--- What the contract decided at a position, and how far the sides' nodes have attested the same.
--- finality: open, provisional, final, disputed, unknown (it rests on a destroyed day). due: this node has yet to attest
--- it. contract: the id of what ran. at: where the attestation stands.
+-- The matching's decision on each submission, as a digest, and its finality: open, provisional, final, disputed, or
+-- unknown (it depends on a destroyed day). due: this node has yet to attest it. contract: the id of the matching
+-- version.
 CREATE TABLE IF NOT EXISTS decided (
     position INTEGER PRIMARY KEY,
     key_id BLOB NOT NULL,
@@ -195,6 +200,8 @@ CREATE TABLE IF NOT EXISTS decided (
 CREATE INDEX IF NOT EXISTS decided_due ON decided (position) WHERE due = 1;
 CREATE INDEX IF NOT EXISTS decided_open ON decided (position) WHERE finality IN ('open', 'provisional');
 CREATE INDEX IF NOT EXISTS decided_disputed ON decided (position) WHERE finality = 'disputed';
+-- The digest that each SP has attested for a decision. sides: the institutions that it signed for. at: the position of
+-- the attestation.
 CREATE TABLE IF NOT EXISTS attested (
     position INTEGER NOT NULL,
     sp TEXT NOT NULL,
@@ -215,7 +222,7 @@ CREATE TABLE IF NOT EXISTS deferred (
     day TEXT
 ) STRICT;
 
--- Through which SP an institution spoke last, and since which position.
+-- The SP through which each institution last submitted, and since which position: its other SPs act as backups.
 CREATE TABLE IF NOT EXISTS spoke (institution TEXT PRIMARY KEY, sp TEXT NOT NULL, since INTEGER NOT NULL) STRICT;
 
 -- What a person must look at. key: what it is about, once; cleared: when it was over.
@@ -226,6 +233,7 @@ CREATE TABLE IF NOT EXISTS alarm (
     cleared INTEGER
 ) STRICT;
 
+-- An index of `said` by the references in its messages. short: a digest, for formats that shorten long references.
 CREATE TABLE IF NOT EXISTS reference (
     reference TEXT NOT NULL,
     position INTEGER NOT NULL,
@@ -236,6 +244,8 @@ CREATE TABLE IF NOT EXISTS reference (
     PRIMARY KEY (reference, position, kind)
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX IF NOT EXISTS reference_in_short ON reference (short) WHERE short IS NOT NULL;
+-- The matching's output for each submission, as JSON. kind: receipt, rejection or result. Only a result has a trade and
+-- a status.
 CREATE TABLE IF NOT EXISTS outcome (
     id TEXT PRIMARY KEY,
     position INTEGER NOT NULL,
@@ -247,7 +257,7 @@ CREATE TABLE IF NOT EXISTS outcome (
 CREATE INDEX IF NOT EXISTS outcome_position ON outcome (position);
 CREATE INDEX IF NOT EXISTS outcome_trade ON outcome (trade, position);
 
--- The durable queue to clients. state: queued, delivered. sealed_key: as of a raw message.
+-- The durable queue to clients. delivered: NULL while it waits. sealed_key: as in `raw`.
 CREATE TABLE IF NOT EXISTS delivery (
     number INTEGER PRIMARY KEY,
     id TEXT NOT NULL UNIQUE,
@@ -263,12 +273,12 @@ CREATE TABLE IF NOT EXISTS delivery (
 ) STRICT;
 CREATE INDEX IF NOT EXISTS delivery_waiting ON delivery (client, number) WHERE delivered IS NULL;
 CREATE INDEX IF NOT EXISTS delivery_source ON delivery (source);
--- What operators look for (node.trade_query, node.tracing): few rows.
+-- Small partial indexes for operators' queries (node.inspection).
 CREATE INDEX IF NOT EXISTS outcome_cancelled ON outcome (trade, position) WHERE status IN ('CANC', 'CANA');
 CREATE INDEX IF NOT EXISTS delivery_refusal ON delivery (number) WHERE kind = 'refusal';
 CREATE INDEX IF NOT EXISTS raw_unordered ON raw (id) WHERE state IN ('answered', 'held');
 
--- Answers and copies that an earlier release could not write in a client's format, for a person to look at.
+-- Answers and copies that an earlier release failed to write in a client's format. Such failures now go to `set_aside`.
 CREATE TABLE IF NOT EXISTS unwritten (
     id TEXT PRIMARY KEY,
     client TEXT NOT NULL,
@@ -278,7 +288,7 @@ CREATE TABLE IF NOT EXISTS unwritten (
     noted INTEGER NOT NULL
 ) STRICT;
 
--- What clients sent and was refused. reference: of the message. problems: JSON. text: as the client heard it.
+-- Rejected client messages. reference: of the message. problems: JSON. text: the reason that the client was sent.
 CREATE TABLE IF NOT EXISTS refused (
     id TEXT PRIMARY KEY,
     client TEXT NOT NULL,
@@ -342,7 +352,7 @@ CREATE TABLE IF NOT EXISTS standing_detail (
     PRIMARY KEY (institution, account, detail)
 ) STRICT;
 
--- Documents of relationships that this node's keys can open, still sealed (node.document).
+-- Documents of relationships that this node's keys can open, still sealed (node.sealing.documents).
 CREATE TABLE IF NOT EXISTS document (
     id BLOB PRIMARY KEY,
     entry BLOB NOT NULL,
@@ -366,7 +376,8 @@ CREATE TABLE IF NOT EXISTS sealed_day (
     root TEXT NOT NULL
 ) STRICT;
 
--- What people have said of trades, to both sides (node.casework). key_id: of the secret that it is sealed with.
+-- Notes, assignments and reminders that users write on a trade, which both sides read (node.casework). saying: which of
+-- these it is. word: JSON. key_id: of the day secret that seals it.
 CREATE TABLE IF NOT EXISTS word (
     position INTEGER PRIMARY KEY,
     institution TEXT NOT NULL,
@@ -384,8 +395,8 @@ CREATE INDEX IF NOT EXISTS word_trade ON word (trade);
 CREATE INDEX IF NOT EXISTS word_key ON word (key_id);
 CREATE INDEX IF NOT EXISTS word_hand ON word (trade, position) WHERE saying IN ('taken', 'reminder');
 
--- What people have done for institutions (node.casework), as far as this node's keys open it. day: of the secret that it is
--- sealed with. own_key: those secrets, still sealed.
+-- The audit trail of user actions, such as proposals and approvals, which only the institution's own SPs can read
+-- (node.casework). deed: JSON. day: of the secret that seals it.
 CREATE TABLE IF NOT EXISTS deed (
     position INTEGER PRIMARY KEY,
     institution TEXT NOT NULL,
@@ -398,6 +409,7 @@ CREATE TABLE IF NOT EXISTS deed (
 ) STRICT;
 CREATE INDEX IF NOT EXISTS deed_trade ON deed (trade);
 CREATE INDEX IF NOT EXISTS deed_day ON deed (institution, day);
+-- The secrets that seal an institution's user actions, still sealed.
 CREATE TABLE IF NOT EXISTS own_key (
     key_id BLOB PRIMARY KEY,
     entry BLOB NOT NULL,

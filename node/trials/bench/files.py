@@ -30,6 +30,7 @@ from node.clients.code_lookup import Directory
 from node.clients.parsing import Parser
 from node.inbound.intake import Inbound
 from node.outbound.deliveries import Deliveries
+from node.publishing.outbox import remove_all
 from node.setup.settings import ClientSettings
 from node.store.store import STORE_FILE, Store, each
 from node.trials.bench.report import BenchFigures, figure, table
@@ -187,7 +188,7 @@ async def _take_all(store: Store, changed: asyncio.Event) -> None:
     while True:
         await changed.wait()
         changed.clear()
-        await store.write(lambda connection: connection.execute("DELETE FROM outbox").rowcount)
+        await store.write(remove_all)
 
 
 def _is_read(connection: sqlite3.Connection) -> bool:

@@ -1,0 +1,171 @@
+"""One module writes each table of the store, and few modules query the three tables of the message route."""
+
+import ast
+import re
+from collections.abc import Iterator
+from fnmatch import fnmatch
+from functools import cache
+from pathlib import Path
+
+import pytest
+from tidy import Source
+
+from node.store.file import SCHEMA
+
+ROOT = Path(__file__).parent.parent.parent
+TABLES = frozenset(re.findall(r"CREATE TABLE IF NOT EXISTS (\w+)", SCHEMA.read_text()))
+
+OWNERS = {
+    "node/backup/sealing_days.py": "sealed_day",
+    "node/casework/taking.py": "word deed",
+    "node/clients/refusal_log.py": "refused",
+    "node/contracts/deferral.py": "deferred",
+    "node/contracts/records.py": "state",
+    "node/history/fate.py": "submission",
+    "node/ledger/tree.py": "tile",
+    "node/publishing/outbox.py": "outbox",
+    "node/publishing/under_way.py": "flight second_flight",
+    "node/replica/acts.py": "act announced",
+    "node/replica/checkpoints.py": "checkpoint",
+    "node/sealing/day_secrets.py": "day_key chain known_key destroyed_key",
+    "node/sealing/documents.py": "document",
+    "node/sealing/own_secrets.py": "own_key",
+    "node/settlement/answers.py": "custodian_answer",
+    "node/settlement/span.py": "instructing",
+    "node/settlement/standing_details.py": "standing_change standing_detail",
+    "node/store/alarms.py": "alarm",
+    "node/store/archive_table.py": "archive",
+    "node/store/decided_table.py": "decided attested",
+    "node/store/delivery_table.py": "delivery unwritten",
+    "node/store/instruction_table.py": "instruction",
+    "node/store/outcome_table.py": "outcome",
+    "node/store/part_table.py": "part",
+    "node/store/raw_table.py": "raw",
+    "node/store/said_table.py": "said reference spoke",
+    "node/store/set_aside.py": "set_aside",
+    "node/store/store.py": "setting",
+}
+"""The tables that each module writes."""
+
+WRITE_ANY_TABLE = {
+    "node/store/migrations.py": "upgrades the tables of an earlier release",
+    "node/recovery/salvage.py": "copies what is left of a damaged store into a new one",
+    "node/trials/bench/older_messages.py": "fills a benchmark's scratch store with copies of rows",
+    "node/trials/bench/older_trades.py": "the same",
+}
+WRITE_BY_VARIABLE = {
+    "node/publishing/under_way.py": "its own two tables, which are alike",
+    "node/backup/sealing_days.py": "the tables of a sealed day's file",
+    "node/judges/recording.py": "a judge's copies of tables, in memory",
+}
+"""The modules whose statements name a table by a variable, and which tables those are."""
+
+GUARDED = ("outcome", "said", "delivery")
+READERS = {
+    "node/store/outcome_table.py": "owner",
+    "node/store/said_table.py": "owner",
+    "node/store/delivery_table.py": "owner",
+    "node/store/decided_table.py": "subqueries of its own statements",
+    "node/history/fate.py": "the same",
+    "node/publishing/outbox.py": "the same",
+    "node/backup/sealing_days.py": "chooses the rows that move into a sealed day's file",
+    "node/trials/drill/*": "checks stores, also of earlier releases, independently of the code under test",
+    "node/trials/demo/ledger_view.py": "the same",
+    "node/trials/bench/*": "measures from the rows that a run has left",
+    "node/inspection/*": "reports",
+    "node/trade_index/*": "reports",
+    "node/stats/*": "reports",
+    "node/api/*": "reports",
+    "node/overview/*": "reports",
+    "node/acts/*": "reports",
+    "node/desk/noting.py": "reports",
+    "node/settlement/*": "instructions",
+}
+"""The modules that may query the guarded tables, beside those that write any table."""
+PENDING = {
+    "alarm": "node/replica/divergence.py",
+    "instruction": "node/settlement/*",
+    "setting": "node/settlement/*",
+}
+
+VARIABLE = "{}"
+WRITE = re.compile(
+    r"\b(?:(?:INSERT|REPLACE)(?: OR \w+)?\s+INTO|UPDATE(?: OR \w+)?|DELETE\s+FROM)\s+(?:main\.)?([\w.{}]+|$)"
+)
+READ = re.compile(rf"\b(?:FROM|JOIN)\s+(?:\w+(?: AS \w+)?,\s*)*(?:main\.|store\.)?({'|'.join(GUARDED)})\b")
+
+
+def strings(source: Source) -> Iterator[str]:
+    """Yield a module's strings except its docstrings, with VARIABLE for each field of an f-string."""
+    skipped = {id(node.value) for node in source.nodes if isinstance(node, ast.Expr)}
+    for node in source.nodes:  # a parent comes before its children
+        if isinstance(node, ast.JoinedStr):
+            skipped.update(map(id, node.values))
+            yield "".join(part.value if isinstance(part, ast.Constant) else VARIABLE for part in node.values)
+        elif isinstance(node, ast.Constant) and isinstance(node.value, str) and id(node) not in skipped:
+            yield node.value
+
+
+def written(source: Source) -> set[str]:
+    """Return the store's tables that a module writes, and VARIABLE if it computes the name of one."""
+    names = {name for text in strings(source) for name in WRITE.findall(text)}
+    return {VARIABLE for name in names if not name or name.startswith("{")} | (names & TABLES)
+
+
+def queried(source: Source) -> set[str]:
+    """Return the guarded tables that a module names after FROM or JOIN."""
+    return {name for text in strings(source) for name in READ.findall(text)}
+
+
+@cache
+def modules() -> tuple[Source, ...]:
+    texts = {path.relative_to(ROOT).as_posix(): path.read_text() for path in (ROOT / "node").rglob("*.py")}
+    has_sql = re.compile("INTO|UPDATE|FROM|JOIN").search
+    return tuple(Source(name, text) for name, text in sorted(texts.items()) if has_sql(text))
+
+
+def test_each_table_has_one_owner():
+    assert sorted(" ".join(OWNERS.values()).split()) == sorted(TABLES)
+
+
+def test_only_its_owner_writes_a_table():
+    found = {}
+    for source in modules():
+        own = {*OWNERS.get(source.path, "").split(), *[VARIABLE] * (source.path in WRITE_BY_VARIABLE)}
+        own |= {table for table, pattern in PENDING.items() if fnmatch(source.path, pattern)}
+        if source.path not in WRITE_ANY_TABLE and (others := written(source) - own):
+            found[source.path] = others
+    assert found == {}, "call a function of the table's owner"
+
+
+def test_only_listed_modules_query_the_guarded_tables():
+    allowed = (*READERS, *WRITE_ANY_TABLE)
+    others = (one for one in modules() if not any(fnmatch(one.path, pattern) for pattern in allowed))
+    assert {one.path: queried(one) for one in others if queried(one)} == {}, "call a function of a reader"
+
+
+def test_the_lists_name_nothing_needless():
+    writers = {one.path for one in modules() if written(one)}
+    assert {*OWNERS, *WRITE_ANY_TABLE, *WRITE_BY_VARIABLE} - writers == set()
+    readers = [one.path for one in modules() if queried(one)]
+    assert [pattern for pattern in READERS if not any(fnmatch(path, pattern) for path in readers)] == []
+
+
+@pytest.mark.parametrize(
+    ("code", "writes", "reads"),
+    [
+        ('q = "INSERT OR IGNORE INTO said VALUES (?)"', {"said"}, set()),
+        ('q = "REPLACE INTO main.raw VALUES (?)"', {"raw"}, set()),
+        ('q = ("DELETE "\n"FROM delivery")', {"delivery"}, {"delivery"}),
+        ('q = f"UPDATE part SET {column} = 1"', {"part"}, set()),
+        ('q = f"UPDATE {table} SET client = ?"', {VARIABLE}, set()),
+        ('q = "DELETE FROM " + table', {VARIABLE}, set()),
+        ('q = "INSERT INTO gone SELECT position FROM said"', set(), {"said"}),
+        ('q = "SELECT 1 FROM raw AS r, outcome JOIN main.delivery"', set(), {"outcome", "delivery"}),
+        ('q = "SELECT outcome FROM decided"', set(), set()),
+        ('"""A docstring: DELETE FROM said."""', set(), set()),
+    ],
+)
+def test_statements_are_recognised(code: str, writes: set[str], reads: set[str]):
+    source = Source("node/a.py", code)
+    assert (written(source), queried(source)) == (writes, reads)
