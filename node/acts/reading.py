@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from canonical.contracts.matching.v1.records import Change, Half, change_key, half_key
+from canonical.contracts.facade import Change, Half, change_key, half_key
 from canonical.hearing import waits
 from canonical.message import Message, Role
 from canonical.result import TradeStatus, parting
@@ -10,6 +10,7 @@ from canonical.submission import SUBMISSION
 from node.acts.offers import Standing
 from node.clients.known_fields import is_known_to_all
 from node.inspection.released import released
+from node.inspection.trade_summary import read_trade
 from node.inspection.trades import partner_of
 from node.inspection.view import View
 from node.replica.application import entries_archived
@@ -20,6 +21,7 @@ _OPEN = (
     TradeStatus.PENDING,
     TradeStatus.MISMATCHED,
     TradeStatus.DISQUALIFIED,
+    TradeStatus.UNKNOWN,
 )
 _SAID = """
     SELECT position, submission FROM said WHERE source = ? AND sender = ? AND fault IS NULL
@@ -33,13 +35,14 @@ def standing_of(view: View, institution: str, trade: str) -> Standing | None:
 
     None where the institution is no side of it, the nodes still compare, or it alone has spoken.
     """
-    half = view.record(half_key(trade), Half)
-    told = released(view, trade)
-    if half is None or institution not in (half.broker, half.investor) or told.awaited:
+    stored, told = read_trade(view.connection, trade), released(view, trade)
+    if stored is None or not stored.halves or told.awaited:
+        return None
+    half, status = stored.halves[0], stored.summary.status
+    if institution not in (half.broker, half.investor):
         return None
     role = Role.BROKER if institution == half.broker else Role.INVESTOR
-    status = told.as_trade().status
-    other = view.record(half_key(half.other), Half) if half.other is not None else None
+    other = stored.halves[1] if len(stored.halves) > 1 else None
     meant = partner_of(view, half.id) if other is None and status is TradeStatus.UNMATCHED else None
     if told.last is None and half.role is role and meant is None:
         return None

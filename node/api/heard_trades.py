@@ -5,20 +5,18 @@ What it hears of a trade is gone through again, result by result, as node.outbou
 
 from collections.abc import Iterator, Sequence
 
-from canonical.contracts.matching.v1.admission import Spoken
-from canonical.contracts.matching.v1.lines import account_of
-from canonical.contracts.matching.v1.statements import Stating, stated_in
+from canonical.contracts.facade import Spoken, Stating, account_of, stated_in
 from canonical.message import Message, Role, whole_reference
-from canonical.result import OUTCOME, BlockState, Result, Source
+from canonical.result import BlockState, Result, Source
 from node.api.shown_trades import ListedTrade, SaidLine, SaidOfTrade, TradeShown, funds_shown
 from node.clients.reading_rights import Hearing
 from node.contracts.results import FINAL
 from node.history.short_references import messages_called
+from node.history.trade_results import is_reply_only, read_history
 from node.inspection.released import Released
-from node.inspection.trades import differing, of_terms, opening_of, sides_of, trades_of
+from node.inspection.trades import differing, opening_of, sides_of, trades_of
 from node.inspection.view import View
 from node.outbound.third_party import agreed_on, both_agree, heard_answer, heard_of
-from node.store.store import each
 
 
 def heard_trade(view: View, hears: Hearing, name: str, standing: Sequence[SaidOfTrade]) -> TradeShown | None:
@@ -69,20 +67,12 @@ def _told(view: View, hears: Hearing, name: str) -> tuple[Released, Result | Non
     Who gets copies alone knows by them that the sides agree, and nothing once they do not.
     """
     told, agreed = Released(), None
-    rows = each(
-        view.connection,
-        "SELECT outcome FROM outcome JOIN decided USING (position)"
-        " WHERE trade = ? AND kind = 'result' AND finality = ? ORDER BY position, outcome.rowid",
-        name,
-        FINAL,
-    )
-    for (outcome,) in rows:
-        result = OUTCOME.validate_json(outcome)
-        assert isinstance(result, Result), "as asked for"
-        known = heard_of(view.connection, hears, result)
+    for result, finality in read_history(view.connection, name):
+        known = heard_of(view.connection, hears, result) if finality == FINAL else None
         if known is None:
             continue
-        agreed = known if both_agree(known) else None
+        if agreed is None or not is_reply_only(known):
+            agreed = known if both_agree(known) else None
         if hears.results:
             told.add(known, FINAL)
         else:
@@ -126,7 +116,8 @@ def _listed(
     view: View, hears: Hearing, name: str, told: Released, said: tuple[SaidOfTrade, ...]
 ) -> ListedTrade:
     """A trade in a list. Figures of the block are there as far as a copy has them."""
-    now, last = told.as_trade(), told.last
+    last = told.last
+    terms = last.terms if last is not None else said[0].terms
     own, others = _references(hears, last)
     others = tuple(dict.fromkeys(one.message.reference for one in said)) or others
     block = next((one.block for one in said if one.block), None) or {}
@@ -138,17 +129,21 @@ def _listed(
     named = len({line.account for one in said for line in one.funds})
     return ListedTrade(
         trade=name,
-        status=now.status,
-        block=now.block.status,
+        status=told.status,
+        block=told.block.status,
         broker=view.name_of(broker),
         investor=view.name_of(investor),
-        **of_terms(last.terms if last is not None else said[0].terms),
+        side=terms.side,
+        isin=terms.instrument.isin,
+        japan_code=terms.instrument.japan_code,
+        trade_date=terms.trade_date,
+        settlement_date=terms.settlement_date,
         quantity=block.get("quantity"),
         price=block.get("price"),
         currency=block.get("currency"),
-        funds_matched=now.matched,
-        funds_total=(last.funds_total or len(now.funds)) if last is not None else named,
-        differing=differing(now, last),
+        funds_matched=last.funds_matched if last is not None else 0,
+        funds_total=(last.funds_total or sum(map(len, told.funds.values()))) if last is not None else named,
+        differing=differing(told.status, told.block, told.standing),
         broker_references=others if hears.role is Role.INVESTOR else own,
         investor_references=own if hears.role is Role.INVESTOR else others,
         opened=opening[0] if opening is not None else changed or 0,

@@ -5,7 +5,7 @@ from typing import Annotated
 from pydantic import BaseModel, ConfigDict, Field
 
 from canonical.calculation.calculation import Calculation
-from canonical.contracts.matching.v1.records import Values
+from canonical.contracts.facade import Values
 from canonical.identifiers import FundAccount, Lei
 from canonical.problems import Problem
 from canonical.result import (

@@ -7,10 +7,9 @@ A trade stands where its first word stands; one whose sides took back all they s
 
 from collections.abc import Iterator
 
-from canonical.contracts.matching.v1.records import Half, half_key, relationship
+from canonical.contracts.facade import relationship
 from canonical.message import Kind, Role
-from canonical.result import TradeStatus
-from node.inspection.trades import is_lost, message_record, opening_of
+from node.inspection.trades import message_record, opening_of
 from node.inspection.view import View
 from node.store.store import each
 
@@ -33,11 +32,6 @@ _TAKEN_BACK = """
     AND NOT EXISTS (SELECT 1 FROM state WHERE key = 'half/' || told.trade)
     AND NOT EXISTS (SELECT 1 FROM outcome AS later WHERE later.trade = told.trade
                     AND later.position > told.position AND later.status IN ('CANC', 'CANA'))
-"""
-_RELEASED = """
-    SELECT status FROM outcome JOIN decided USING (position)
-    WHERE trade = ? AND kind = 'result' AND finality IN ('final', 'provisional')
-    ORDER BY position DESC LIMIT 1
 """
 
 
@@ -69,12 +63,3 @@ def _standing_at(view: View, position: int, said: list[tuple[str, Role, Kind, st
             yield opening[1]
     for (trade,) in each(view.connection, _TAKEN_BACK, position):
         yield trade
-
-
-def released_status(view: View, trade: str) -> TradeStatus:
-    """The status of a trade that was last released."""
-    half = view.record(half_key(trade), Half)
-    if half is not None and is_lost(view, half):
-        return TradeStatus.UNKNOWN
-    row = view.connection.execute(_RELEASED, (trade,)).fetchone()
-    return TradeStatus(row[0]) if row is not None else TradeStatus.UNMATCHED

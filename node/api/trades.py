@@ -1,10 +1,18 @@
 """Trades as a reader may see them: whole for the two sides, for a third party what it hears of them."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
-from canonical.contracts.matching.v1.lines import Line, Lines, account_of, lines_of
-from canonical.contracts.matching.v1.records import Half, Statement, half_key, lines_key
-from canonical.contracts.matching.v4.records import OfAccount, unheard
+from canonical.contracts.facade import (
+    Half,
+    Line,
+    Lines,
+    OfAccount,
+    Statement,
+    account_of,
+    lines_key,
+    lines_of,
+    unheard,
+)
 from canonical.hearing import without_money
 from canonical.message import Role
 from node.api.heard_trades import heard_trade, is_called, names_heard
@@ -17,10 +25,11 @@ from node.api.shown_trades import (
     TradeShown,
     funds_shown,
 )
-from node.api.trade_walk import NO_POSITION, released_status, walked
+from node.api.trade_walk import NO_POSITION, walked
 from node.clients.reading_rights import Hearing, Rights
 from node.inspection.released import Released, released
-from node.inspection.trades import cancelled_row, partner_of, row_of, sides_of, trades_of
+from node.inspection.trade_summary import StoredTrade, read_trade
+from node.inspection.trades import partner_of, row_of, sides_of, trades_of
 from node.inspection.view import View
 
 LOOKED_AT_MAX = 2_000  # submissions, for one page
@@ -45,12 +54,14 @@ def page_of_trades(view: View, rights: Rights, asked: TradesAsked) -> TradePage:
 
 def _wanted(view: View, rights: Rights, name: str, asked: TradesAsked) -> ListedTrade | None:
     """A trade, where it is as asked for. Its status is that which the reader is told."""
-    if rights.hears is None and asked.status not in (None, released_status(view, name)):
-        return None
+    if rights.hears is None and asked.status is not None:  # the summary costs less than all results
+        stored = read_trade(view.connection, name)
+        if stored is None or stored.summary.status is not asked.status:
+            return None
     trade = listed_trade(view, rights, name)
     if trade is None or asked.trade_date not in (None, trade.trade_date):
         return None
-    return trade if rights.hears is None or asked.status in (None, trade.status) else None
+    return trade if asked.status in (None, trade.status) else None
 
 
 def listed_trade(view: View, rights: Rights, name: str) -> ListedTrade | None:
@@ -60,29 +71,22 @@ def listed_trade(view: View, rights: Rights, name: str) -> ListedTrade | None:
     if rights.hears is not None:
         heard = _heard(view, rights.hears, name)
         return heard.trade if heard is not None else None
-    return _listed(view, name, released(view, name))
+    stored = read_trade(view.connection, name)
+    return _listed(view, stored, released(view, name)) if stored is not None else None
 
 
 def _heard(view: View, hears: Hearing, name: str) -> TradeShown | None:
     other = Role.BROKER if hears.role is Role.INVESTOR else Role.INVESTOR
-    standing = _said(view, _halves(view, name), other, hears.role) if hears.at_once else ()
+    stored = read_trade(view.connection, name) if hears.at_once else None
+    standing = _said(view, stored.halves, other, hears.role) if stored is not None else ()
     return heard_trade(view, hears, name, standing)
 
 
-def _listed(view: View, name: str, told: Released) -> ListedTrade | None:
-    half, last = view.record(half_key(name), Half), told.last
-    if half is not None:
-        row, sides = row_of(view, half, told.as_trade(), last), (half.broker, half.investor)
-        if last is not None and last.funds_total:  # earlier results that name more funds may be disputed
-            row = row.model_copy(update={"funds_total": last.funds_total})
-    elif last is not None:
-        row, sides = cancelled_row(view, last), (last.broker, last.investor)
-    else:
-        return None
+def _listed(view: View, trade: StoredTrade, told: Released) -> ListedTrade:
     return ListedTrade(
-        **row.model_dump(),
-        broker_lei=sides[0],
-        investor_lei=sides[1],
+        **row_of(view, trade, told.block, told.last, told.standing).model_dump(),
+        broker_lei=trade.summary.broker,
+        investor_lei=trade.summary.investor,
         finality=told.finality,
         awaited=told.awaited,
     )
@@ -92,17 +96,13 @@ def trade_shown(view: View, rights: Rights, reference: str) -> TradeShown | None
     """The latest trade that a reference or an id belongs to; None where a reader may see none such."""
     if rights.hears is not None:
         return _heard_by_name(view, rights, rights.hears, reference)
-    own = [
-        (name, released(view, name))
-        for name in trades_of(view, reference, rights.institution)
-        if _is_own(view, rights, name)
-    ]
-    found = [(trade, told) for name, told in own if (trade := _listed(view, name, told)) is not None]
+    own = (name for name in trades_of(view, reference, rights.institution) if _is_own(view, rights, name))
+    found = [stored for name in own if (stored := read_trade(view.connection, name)) is not None]
     if not found:
         return None
-    (trade, told), *others = found
-    halves = _halves(view, trade.trade)
-    last = told.last
+    stored, *others = found
+    told = released(view, stored.summary.id)
+    trade, halves, last = _listed(view, stored, told), stored.halves, told.last
     reader = Role.BROKER if rights.institution == trade.broker_lei else Role.INVESTOR
     return TradeShown(
         trade=trade,
@@ -113,9 +113,9 @@ def trade_shown(view: View, rights: Rights, reference: str) -> TradeShown | None
         funds=funds_shown(told, view.network.id.hex()),
         calculation=told.calculation,
         problems=last.problems if last is not None else (),
-        change=last.change if last is not None else None,
+        change=told.change,
         candidates=last.candidates if last is not None else (),
-        also=tuple(other.trade for other, _ in others),
+        also=tuple(other.summary.id for other in others),
         partner=partner_of(view, trade.trade),
     )
 
@@ -133,13 +133,7 @@ def _is_own(view: View, rights: Rights, name: str) -> bool:
     return rights.institution in (sides_of(view, name) or ())
 
 
-def _halves(view: View, trade: str) -> list[Half]:
-    half = view.record(half_key(trade), Half)
-    other = view.record(half_key(half.other), Half) if half is not None and half.other else None
-    return [one for one in (half, other) if one is not None]
-
-
-def _said(view: View, halves: list[Half], role: Role, reader: Role) -> tuple[SaidOfTrade, ...]:
+def _said(view: View, halves: Sequence[Half], role: Role, reader: Role) -> tuple[SaidOfTrade, ...]:
     """What a side says of a trade, as the reader's side may know it."""
     return tuple(
         SaidOfTrade(

@@ -23,12 +23,12 @@ from node.acts.offered import may_act
 from node.casework.case import Case, case_of
 from node.casework.word import TEXT_CHARACTERS, Saying, Word, queue_word, words
 from node.desk.topic import Answer, Told, Tools
+from node.inspection.trade_summary import OPEN
 from node.inspection.trades import opening_of, sides_of
 from node.inspection.view import View
 from node.people.person import Person
 from node.register.ledger_time import machine_clock
 from node.store.store import each
-from node.trade_index.trades import OPEN
 
 log = structlog.get_logger(__name__)
 

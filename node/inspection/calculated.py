@@ -1,12 +1,9 @@
 """What the agreed rules make of a trade, whether or not a side has asked for it."""
 
 from canonical.calculation.calculation import Calculation
-from canonical.contracts.matching.v1.book import Book
-from canonical.contracts.matching.v1.calculating import calculation_of
-from canonical.contracts.matching.v1.records import Half, half_key
-from canonical.contracts.matching.v1.sides import sides_of_pair
+from canonical.contracts.facade import Book, Half, calculation_of, half_key, sides_of_pair
 from canonical.contracts.state import Working
-from node.inspection.trades import is_lost
+from node.inspection.trade_summary import is_lost
 from node.inspection.view import View
 from node.register.in_market import clock_of, rules_in
 from node.replica.application import entries_archived
@@ -15,7 +12,9 @@ from node.replica.application import entries_archived
 def calculated_now(view: View, trade: str) -> Calculation | None:
     """The shared calculation of what both sides say now; None where it cannot be made."""
     half = view.record(half_key(trade), Half)
-    if half is None or is_lost(view, half) or view.register.agreed.missing(half.broker, half.investor):
+    if half is None or is_lost(view.connection, half):
+        return None
+    if view.register.agreed.missing(half.broker, half.investor):
         return None
     book, position = Book(Working(view.state)), entries_archived(view.connection)
     day = half.terms.trade_date

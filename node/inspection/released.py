@@ -6,16 +6,21 @@ What this node alone has come to is nobody's yet: the other side's node has to c
 from dataclasses import dataclass, field
 
 from canonical.calculation.calculation import Calculation
-from canonical.contracts.matching.v1.lines import account_key
-from canonical.contracts.matching.v1.records import Trade, trade_key
+from canonical.contracts.facade import Trade, account_key, trade_key
 from canonical.difference_words import explained
-from canonical.result import OUTCOME, BlockState, Difference, FundState, Result, Status, TradeStatus
-from node.contracts.results import FINAL, PROVISIONAL
+from canonical.result import BlockState, ChangeState, Difference, FundState, Result, TradeStatus
+from node.contracts.results import FINAL
+from node.history.trade_results import (
+    RELEASED,
+    add_repeated_details,
+    is_reply_only,
+    read_history,
+    states_standing,
+)
+from node.inspection.trades import UNMATCHED_BLOCK
 from node.inspection.view import View
 from node.outbound.explanations import explainable
-from node.store.store import each
 
-NOTHING = Trade(status=TradeStatus.UNMATCHED, block=BlockState(status=Status.UNMATCHED), funds={})
 _WHOLE = (TradeStatus.MATCH_AGREED, TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
 """Where a result tells of all funds there are, or of none because there are none any more."""
 
@@ -24,28 +29,35 @@ _WHOLE = (TradeStatus.MATCH_AGREED, TradeStatus.CANCELLED, TradeStatus.CANCEL_AG
 class Released:
     """How a trade stands by what has been released of it.
 
-    last: the last result; None where nothing was told. finality: of it. awaited: whether there is a later
-    one that is not released. calculation: the last that was told. funds: by account, as the last result
-    that names it has it, with why it differs. left: the trade, where it was agreed with a side whose day is
-    destroyed: its results named that side, and are gone.
+    last: the last result; None where nothing was told. standing: the last one that states how block and funds
+    compare. change: the change request that is pending or was just refused. finality: of the last result.
+    awaited: whether there is a later one that is not released. calculation: the last that was told. funds: by
+    account, as the last result that names it has it, with why it differs.
     """
 
     last: Result | None = None
+    standing: Result | None = None
+    change: ChangeState | None = None
     finality: str = FINAL
     awaited: bool = False
     calculation: Calculation | None = None
-    block: BlockState = field(default_factory=lambda: NOTHING.block)
+    block: BlockState = UNMATCHED_BLOCK
     funds: dict[str, tuple[FundState, ...]] = field(default_factory=dict)
-    left: Trade | None = None
 
     def add(self, result: Result, finality: str) -> None:
         """Take the next result."""
         self.last, self.finality = result, finality
         self.calculation = result.calculation or self.calculation
-        if (
-            result.requests or result.change is not None
-        ):  # tells about a message, not how block and funds stand
+        if not is_reply_only(result):
+            self.change = result.change
+        if not states_standing(result):
+            for key in {account_key(fund.account) for fund in result.funds} & self.funds.keys():
+                self.funds[key] = add_repeated_details(self.funds[key], result)
+            if self.standing is not None:
+                funds = add_repeated_details(self.standing.funds, result)
+                self.standing = self.standing.model_copy(update={"funds": funds})
             return
+        self.standing = result
         differences = explained(result.block.differences, result.diagnosis, None)
         self.block = result.block.model_copy(update={"differences": differences})
         if result.status in _WHOLE:
@@ -60,17 +72,10 @@ class Released:
             accounts = {key.partition("/")[0] for key in known.funds}
             self.funds = {key: funds for key, funds in self.funds.items() if key in accounts}
 
-    def as_trade(self) -> Trade:
-        """As lists of trades take it."""
-        if self.last is None:
-            return self.left or NOTHING
-        funds = {
-            f"{key}/{number}": fund.status.value
-            for key, several in self.funds.items()
-            for number, fund in enumerate(several)
-        }
-        matched = self.last.funds_matched
-        return Trade(status=self.last.status, block=self.block, funds=funds, matched=matched)
+    @property
+    def status(self) -> TradeStatus:
+        """The status in the last result."""
+        return self.last.status if self.last is not None else TradeStatus.UNMATCHED
 
     @property
     def block_differences(self) -> tuple[Difference, ...]:
@@ -89,21 +94,13 @@ def _explained(fund: FundState, result: Result) -> FundState:
 
 def released(view: View, trade: str) -> Released:
     """What has been released about a trade."""
-    rows = each(
-        view.connection,
-        "SELECT outcome, finality FROM outcome JOIN decided USING (position)"
-        " WHERE trade = ? AND kind = 'result' ORDER BY position, outcome.rowid",
-        trade,
-    )
-    found = Released()
-    for outcome, finality in rows:
-        result = OUTCOME.validate_json(outcome)
-        assert isinstance(result, Result)
-        found.awaited = finality not in (FINAL, PROVISIONAL)
+    found, history = Released(), read_history(view.connection, trade)
+    for result, finality in history:
+        found.awaited = finality not in RELEASED
         if not found.awaited:
             found.add(explainable(result, view.report_error), finality)
     known = view.record(trade_key(trade), Trade)
     found.keep(known)
-    if not rows and known is not None and known.status is TradeStatus.MATCH_AGREED:
-        found.left = known
+    if not history and known is not None and known.status is TradeStatus.MATCH_AGREED:
+        found.block = known.block  # its results named a side whose day is destroyed, and are gone
     return found

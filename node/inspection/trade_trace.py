@@ -13,7 +13,7 @@ from typing import Any
 
 from adapters.errors import YakujoError
 from canonical.amounts import plain
-from canonical.contracts.matching.v1.records import Half, Trade, half_key, trade_key
+from canonical.contracts.facade import Half, Trade, half_key, trade_key
 from canonical.result import OUTCOME, AnyOutcome, Receipt, Rejection, Result
 from canonical.settlement.identifiers import uti_of
 from canonical.submission import SUBMISSION

@@ -2,34 +2,46 @@
 
 import json
 import sqlite3
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from datetime import date
-from typing import Any, Literal
+from typing import Literal
 
-from canonical.contracts.matching.partner import Alone, corrected, likely_partner
-from canonical.contracts.matching.v1.messages import MessageRecord, Messages, message_of
-from canonical.contracts.matching.v1.records import Half, Trade, block_of, half_key, relationship, trade_key
+from canonical.amounts import plain
+from canonical.contracts.facade import (
+    Alone,
+    Half,
+    MessageRecord,
+    Messages,
+    Trade,
+    corrected,
+    half_key,
+    likely_partner,
+    message_of,
+    relationship,
+    trade_key,
+)
 from canonical.contracts.state import Working
 from canonical.message import Kind, Role
 from canonical.result import (
-    OUTCOME,
     Awaited,
     BlockState,
     Partner,
     Result,
-    Source,
     Status,
     TradeStatus,
     Waiting,
 )
-from canonical.trade import Side, Terms
+from canonical.trade import Side
 from node.base.printed import PrintedModel
 from node.contracts.agreed_before import agreed_before
-from node.contracts.results import UNKNOWN
 from node.history.own_names import own_names
 from node.history.short_references import messages_called
+from node.history.trade_results import find_last, find_standing, has_results
+from node.inspection.trade_summary import StoredTrade, is_lost, read_trade
 from node.inspection.view import View
 from node.store.store import each
+
+UNMATCHED_BLOCK = BlockState(status=Status.UNMATCHED)
 
 # A trade is called by the half that spoke first, and stands at the position of its first word. One whose
 # sides took back all they said is gone from the state: it is known from its last result, and stands there.
@@ -122,7 +134,7 @@ def trades_of(view: View, reference: str, of: str = "") -> list[str]:
     """
     if view.record(half_key(reference), Half) is not None:
         return [trade_of_half(view, reference)]
-    if last_result(view, reference) is not None:
+    if has_results(view.connection, reference):
         return [reference]
     where = "(reference.reference = ?1 OR short = ?1) AND ?2 IN ('', reference.sender, counterparty)"
     names = (reference, *messages_called(view.connection, reference))
@@ -195,34 +207,48 @@ def _opened(view: View, name: str) -> tuple[int, str | None] | None:
 
 def trade_row(view: View, name: str) -> TradeRow | None:
     """The trade with this id; None where there is none."""
-    half, told = view.record(half_key(name), Half), last_result(view, name)
-    if half is None:
-        return cancelled_row(view, told) if told is not None else None
-    now = view.record(trade_key(name), Trade)
-    alone = Trade(status=TradeStatus.UNMATCHED, block=BlockState(status=Status.UNMATCHED), funds={})
-    return row_of(view, half, now or alone, told)
+    trade = read_trade(view.connection, name, unreleased=True)
+    if trade is None:
+        return None
+    known = view.record(trade_key(name), Trade)
+    last, standing = (find(view.connection, name, unreleased=True) for find in (find_last, find_standing))
+    return row_of(view, trade, known.block if known is not None else UNMATCHED_BLOCK, last, standing)
 
 
-def cancelled_row(view: View, told: Result) -> TradeRow:
-    """A trade of which the state holds nothing any more."""
-    sources = told.block.sources
+def row_of(
+    view: View, trade: StoredTrade, block: BlockState, last: Result | None, standing: Result | None
+) -> TradeRow:
+    """Return a trade's row in a list. last: its last result. standing: the result by which it stands."""
+    summary = trade.summary
+    if not trade.halves and last is not None:
+        block, standing = BlockState(status=last.block.status), None
+
+    def references(role: Role, in_force: tuple[str, ...]) -> tuple[str, ...]:
+        said = [(one.reference, one.raw) for one in block.sources if one.author is role]
+        return tuple(own_names(view.connection, summary.id, role, [*said, *((one, "") for one in in_force)]))
+
     return TradeRow(
-        trade=told.trade,
-        status=told.status,
-        block=told.block.status,
-        broker=view.name_of(told.broker),
-        investor=view.name_of(told.investor),
-        **of_terms(told.terms),
-        quantity=None,
-        price=None,
-        currency=None,
-        funds_matched=0,
-        funds_total=0,
-        differing=(),
-        broker_references=_called(view, told.trade, sources, Role.BROKER),
-        investor_references=_called(view, told.trade, sources, Role.INVESTOR),
-        opened=told.position,
-        changed=told.position,
+        trade=summary.id,
+        status=summary.status,
+        block=TradeStatus.UNKNOWN if summary.status is TradeStatus.UNKNOWN else block.status,
+        broker=view.name_of(summary.broker),
+        investor=view.name_of(summary.investor),
+        side=summary.side,
+        isin=summary.isin,
+        japan_code=summary.japan_code,
+        trade_date=summary.trade_date,
+        settlement_date=summary.settlement_date,
+        quantity=plain(summary.quantity) if summary.quantity is not None else None,
+        price=plain(summary.price) if summary.price is not None else None,
+        currency=summary.currency,
+        funds_matched=summary.funds_matched,
+        funds_total=summary.funds_total,
+        differing=differing(summary.status, block, standing),
+        broker_references=references(Role.BROKER, summary.broker_references),
+        investor_references=references(Role.INVESTOR, summary.investor_references),
+        opened=summary.opened,
+        changed=summary.changed,
+        waiting=last.waiting if last is not None and last.status is summary.status else None,
     )
 
 
@@ -245,81 +271,12 @@ def partner_of(view: View, trade: str, alone: Alone | None = None) -> Partner | 
     """
     alone = alone or Alone(Working(view.state))
     half = alone.working.get(half_key(trade), Half)
-    return likely_partner(alone, half) if half is not None and not is_lost(view, half) else None
+    return likely_partner(alone, half) if half is not None and not is_lost(view.connection, half) else None
 
 
-def last_result(view: View, trade: str) -> Result | None:
-    """What was last told about a trade."""
-    row = view.connection.execute(
-        "SELECT outcome FROM outcome WHERE trade = ? ORDER BY position DESC LIMIT 1", (trade,)
-    ).fetchone()
-    told = OUTCOME.validate_json(row[0]) if row else None
-    return told if isinstance(told, Result) else None
-
-
-def row_of(view: View, half: Half, now: Trade, told: Result | None) -> TradeRow:
-    """A trade in a list. half: its earlier one. now: how it stands. told: its last result."""
-    block, is_unknown = block_of(half) or {}, is_lost(view, half)
-    other = view.record(half_key(half.other), Half) if half.other else None
-    halves = (half, other) if other is not None else (half,)
-    said = (statement.source for each in halves for statement in each.statements)
-    sources = (*now.block.sources, *said)
-    return TradeRow(
-        trade=half.id,
-        status=TradeStatus.UNKNOWN if is_unknown else now.status,
-        block=TradeStatus.UNKNOWN if is_unknown else now.block.status,
-        broker=view.name_of(half.broker),
-        investor=view.name_of(half.investor),
-        **of_terms(half.terms),
-        quantity=block.get("quantity"),
-        price=block.get("price"),
-        currency=block.get("currency"),
-        funds_matched=now.matched,
-        funds_total=len(now.funds) or _funds_named(view, half),
-        differing=differing(now, told),
-        broker_references=_called(view, half.id, sources, Role.BROKER),
-        investor_references=_called(view, half.id, sources, Role.INVESTOR),
-        opened=half.opened,
-        changed=told.position if told else None,
-        waiting=told.waiting if told and told.status is now.status else None,
-    )
-
-
-def is_lost(view: View, half: Half) -> bool:
-    """Whether it is unknown how a trade stands, as it rests on a destroyed day. half: its earlier one."""
-    query = "SELECT 1 FROM decided WHERE position = ? AND finality = ?"
-    return not half.agreed and bool(each(view.connection, query, half.opened, UNKNOWN))
-
-
-def _funds_named(view: View, half: Half) -> int:
-    """How many funds a side alone has named. Matching versions before the third count none of these."""
-    query = "SELECT contract FROM decided WHERE position = ?"
-    row = view.connection.execute(query, (half.opened,)).fetchone()
-    if row is None or row[0].startswith(("matching/1:", "matching/2:")):
-        return 0
-    return max((statement.funds for statement in half.statements), default=0)
-
-
-def of_terms(terms: Terms) -> dict[str, Any]:
-    """What both sides say of a trade in the same words."""
-    return {
-        "side": terms.side,
-        "isin": terms.instrument.isin,
-        "japan_code": terms.instrument.japan_code,
-        "trade_date": terms.trade_date,
-        "settlement_date": terms.settlement_date,
-    }
-
-
-def differing(now: Trade, told: Result | None) -> tuple[str, ...]:
-    """The fields in which the two sides part, of the block, then of the funds that the last result names."""
-    funds = told.funds if told is not None and now.status is told.status else ()
-    named = [d.field for d in now.block.differences]
+def differing(status: TradeStatus, block: BlockState, standing: Result | None) -> tuple[str, ...]:
+    """The fields in which the two sides part: of the block, then of the funds that the result names."""
+    funds = standing.funds if standing is not None and standing.status is status else ()
+    named = [d.field for d in block.differences]
     named += [f"fund {fund.account.code}: {d.field}" for fund in funds for d in fund.differences]
     return tuple(dict.fromkeys(named))
-
-
-def _called(view: View, trade: str, sources: Iterable[Source], role: Role) -> tuple[str, ...]:
-    """What a side calls a trade, by its messages."""
-    own = ((one.reference, one.raw) for one in sources if one.author is role)
-    return tuple(own_names(view.connection, trade, role.value, own))

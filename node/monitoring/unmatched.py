@@ -5,8 +5,7 @@ import sqlite3
 from collections.abc import Iterator, Sequence
 from zoneinfo import ZoneInfo
 
-from canonical.contracts.matching.v1.records import relationship
-from canonical.contracts.matching.v4.records import TradedIn, traded_key
+from canonical.contracts.facade import TradedIn, relationship, traded_key
 from node.contracts.versions import Contract
 from node.register.in_market import clock_in, deadlines_in
 from node.register.register import Register

@@ -5,12 +5,12 @@ from datetime import date, timedelta
 from typing import Final
 
 from canonical.amounts import plain
+from node.history.trade_results import has_changed_since
 from node.inspection.said_at import said_at
 from node.inspection.view import View
 from node.overview.today import Acts, OpenCause, OpenRow, Words
 from node.overview.wording import join_words, words
 from node.store.set_aside import WorkItem, WorkKind, list_dismissed, list_failed_for
-from node.store.store import each
 from node.trade_index.listing import trade_in_store
 
 _BY_HAND: Final = "by-hand"
@@ -20,10 +20,6 @@ _DELAYS: Final = {  # the catalogue has delay_NAME and delay_NAME_text for each
     **dict.fromkeys((WorkKind.ANSWER, WorkKind.REPLY, WorkKind.COPY, WorkKind.THIRD_PARTY), "answer"),
 }
 _SHOWN_AFTER_SETTLEMENT: Final = timedelta(days=10)
-_CHANGED: Final = """
-    SELECT 1 FROM outcome WHERE trade = ? AND position > ? AND status IN ('MAGR', 'CANC', 'CANA')
-    AND json_extract(outcome, '$.change') IS NULL AND NOT IFNULL(json_array_length(outcome, '$.requests'), 0)
-"""
 
 
 def list_delays(view: View, institution: str, day: date, rows_max: int) -> tuple[OpenCause, ...]:
@@ -56,7 +52,9 @@ def describe_delay(view: View, institution: str, trade: str, counterparty: str) 
 def _changed_by_hand(view: View, institution: str, first_day: date) -> Iterator[WorkItem]:
     """Yield the dismissed instructions whose trades have changed since, and settle from `first_day` on."""
     for item in list_dismissed(view.connection, WorkKind.INSTRUCTION):
-        if item.institution == institution and each(view.connection, _CHANGED, item.trade, item.position):
+        if item.institution != institution or item.position is None:
+            continue
+        if has_changed_since(view.connection, item.trade, item.position):
             trade = trade_in_store(view.connection, item.trade)
             if trade is not None and trade.settlement_date >= first_day:
                 yield item

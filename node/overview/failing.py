@@ -9,11 +9,12 @@ from datetime import date
 from typing import NamedTuple
 
 from canonical.message import Role
-from canonical.result import OUTCOME, Difference, Result, TradeStatus, is_told_alone
+from canonical.result import Difference, TradeStatus, is_told_alone
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing
 from canonical.settlement.quantity_type import DOUBTS
 from canonical.settlement.would_fail import DISPUTED, Turn, knows_best
+from node.history.trade_results import find_standing
 from node.inspection.view import View
 from node.overview.break_texts import acting_party
 from node.overview.facts import Reader
@@ -23,16 +24,9 @@ from node.overview.today import Acts, OpenCause, OpenRow
 from node.overview.wording import words
 from node.settlement.completing import disputes_about
 from node.settlement.shown import Settling, settling
-from node.store.store import each
 from node.trade_index.trades import IndexedTrade
 
 KEY_CHARACTERS = 12
-
-_AGREED = """
-    SELECT outcome FROM outcome JOIN decided USING (position)
-    WHERE trade = ? AND status = 'MAGR' AND finality IN ('final', 'provisional')
-    ORDER BY position DESC, outcome.rowid DESC
-"""
 
 
 class Trouble(NamedTuple):
@@ -109,13 +103,10 @@ def _outlasts_its_day(one: Settling) -> bool:
 
 def _told_alone(view: View, trade: IndexedTrade) -> Iterator[tuple[str | None, Difference]]:
     """The details that are unlike or missing, as both sides have heard of them with the trade's result."""
-    for (outcome,) in each(view.connection, _AGREED, trade.id):
-        result = OUTCOME.validate_json(outcome)
-        if isinstance(result, Result) and not result.requests:
-            yield from ((None, one) for one in result.block.differences if is_told_alone(one))
-            for fund in result.funds:
-                yield from ((fund.account.code, one) for one in fund.differences if is_told_alone(one))
-            return
+    if (result := find_standing(view.connection, trade.id)) is not None:
+        yield from ((None, one) for one in result.block.differences if is_told_alone(one))
+        for fund in result.funds:
+            yield from ((fund.account.code, one) for one in fund.differences if is_told_alone(one))
 
 
 def _of_detail(trade: IndexedTrade, account: str | None, one: Difference, reader: Role, name: str) -> Trouble:

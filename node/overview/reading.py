@@ -12,15 +12,11 @@ from typing import Any, TypeVar
 from pydantic_core import from_json
 
 from canonical.amounts import plain
-from canonical.contracts.matching.partner import Alone
-from canonical.contracts.matching.v1.book import Book
-from canonical.contracts.matching.v1.records import Half, half_key
-from canonical.contracts.matching.v1.sides import sides_of_pair
-from canonical.contracts.matching.v3.parts import allocated
-from canonical.contracts.matching.v4.records import unheard
+from canonical.contracts.facade import Alone, Book, Half, allocated, half_key, sides_of_pair, unheard
 from canonical.contracts.state import Working
 from canonical.message import Role
-from canonical.result import OUTCOME, FundState, Partner, Result, Status, TradeStatus
+from canonical.result import ChangeState, FundState, Partner, Result, Status, TradeStatus
+from node.history.trade_results import ResultHeader, find_last, iter_results, states_standing
 from node.inspection.said_at import said_at
 from node.inspection.trades import partner_of
 from node.inspection.view import View
@@ -41,11 +37,6 @@ NODES_NEED = timedelta(seconds=30)  # until both have attested a result, where b
 
 _MATCHED = [one.value for one in Status if one.is_matched]
 
-_RELEASED = """
-    SELECT outcome FROM outcome JOIN decided USING (position)
-    WHERE trade = ? AND kind = 'result' AND finality IN ('final', 'provisional')
-    ORDER BY position DESC, outcome.rowid DESC
-"""
 _HELD = """
     SELECT trade, (SELECT time FROM main.archive WHERE first <= position ORDER BY first DESC LIMIT 1)
     FROM decided CROSS JOIN outcome USING (position)
@@ -171,25 +162,23 @@ def _plain(value: Decimal | None) -> str | None:
 
 def _with_results(view: View, trade: OpenTrade) -> OpenTrade:
     """With what was released of it: from the last result back, until all open funds were named."""
-    last: Result | None = None
+    last = find_last(view.connection, trade.id)
+    change: ChangeState | None = None
     standing: Result | None = None
     funds: dict[str, list[FundState]] = {}
-    for (outcome,) in view.connection.execute(_RELEASED, (trade.id,)):
+    for text in iter_results(view.connection, trade.id):
+        header = ResultHeader.model_validate_json(text)
+        if not states_standing(header):
+            change = change or header.change
+            continue
         if standing is None:
-            result = OUTCOME.validate_json(outcome)
-            assert isinstance(result, Result), "as asked for"
-            last = last or result
-            if result.requests or result.change is not None:
-                continue  # it tells of a message, not how block and funds stand
-            standing = result
-            for fund in result.funds:
+            standing = Result.model_validate_json(text)
+            for fund in standing.funds:
                 open_ones = funds.setdefault(fund.account.code, [])
                 if not fund.status.is_matched:
                     open_ones.append(fund)
         else:
-            told = from_json(outcome)  # a model of each would take ten times as long
-            if told.get("requests") or told.get("change") is not None:
-                continue
+            told = from_json(text)  # a model of each would take ten times as long
             for code, several in _by_account(told["funds"]).items():
                 if code not in funds:
                     funds[code] = [_fund(one) for one in several if one["status"] not in _MATCHED]
@@ -204,7 +193,7 @@ def _with_results(view: View, trade: OpenTrade) -> OpenTrade:
         funds=tuple(sorted(every, key=lambda fund: fund.account.code)),
         diagnosis=standing.diagnosis if standing is not None else None,
         unaffirmed=standing.unaffirmed if standing is not None else None,
-        change=last.change if trade.status is TradeStatus.CHANGE_REQUESTED else None,
+        change=change if trade.status is TradeStatus.CHANGE_REQUESTED else None,
         awaits=last.waiting.of if last.waiting is not None else None,
         lacks=lacks,
         over=over,

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from canonical.contracts.matching.v1.records import half_key
+from canonical.contracts.facade import half_key
 from canonical.message import Role
 from canonical.problems import Problem
 from node.history.fate import came_as

@@ -8,8 +8,7 @@ import json
 import re
 from collections.abc import Iterator, Sequence
 
-from canonical.contracts.matching.v1.cards import Standing
-from canonical.contracts.matching.v1.records import half_key, link_key, relationship
+from canonical.contracts.facade import Standing, half_key, link_key, relationship
 from canonical.message import Role
 from node.inspection.trades import agreed_with
 from node.inspection.view import View

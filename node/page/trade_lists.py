@@ -11,11 +11,12 @@ from canonical.trade import Side
 from node.api.shown_trades import TRADES_MAX, ListedTrade, TradesAsked
 from node.api.trades import page_of_trades
 from node.clients.reading_rights import Rights
+from node.inspection.trade_summary import OPEN
 from node.inspection.view import View as Store
 from node.page.sources import Sources
 from node.trade_index.asked import Search
 from node.trade_index.index import TradeIndex
-from node.trade_index.trades import OPEN, IndexedTrade
+from node.trade_index.trades import IndexedTrade
 
 _AT_ONCE = 2.0  # seconds
 

@@ -13,6 +13,7 @@ from zoneinfo import ZoneInfo
 from adapters.links.http.call import Call, Reply
 from canonical.result import TradeStatus
 from node.clients.reading_rights import Right, Rights
+from node.inspection.trade_summary import OPEN
 from node.inspection.view import View as Store
 from node.overview.needing import needing
 from node.page.export import Rows, exported, text
@@ -24,7 +25,6 @@ from node.page.views import Reader, Shown, View
 from node.trade_index.asked import TRADES_MAX, Search, SearchRefusedError, typed, typed_amount
 from node.trade_index.cash import DateRange
 from node.trade_index.index import TradeIndex
-from node.trade_index.trades import OPEN
 
 PATH, FILE = "/trades", "/trades.csv"
 SECONDS_MAX = 0.3  # for the index to catch up

@@ -8,7 +8,8 @@ from pydantic import BaseModel, ConfigDict, TypeAdapter
 
 from canonical.message import Kind, Role
 from canonical.problems import Rule
-from canonical.result import Status, TradeStatus
+from canonical.result import Status
+from node.history.trade_results import ResultHeader
 
 
 class _Part(BaseModel):
@@ -54,14 +55,6 @@ class Fund(_Part):
     sources: tuple[Word, ...] = ()
 
 
-class Change(_Part):
-    """What is asked for after match agreed."""
-
-    by: Role
-    cancels: bool
-    refused: bool = False
-
-
 class Instrument(_Part):
     """What was traded: its market follows from it."""
 
@@ -93,23 +86,16 @@ class Calculated(_Part):
     """That a calculation is there."""
 
 
-class Told(_Part):
-    """A result. requests: what has asked for a calculation, where it tells nothing else."""
+class Told(ResultHeader):
+    """A result."""
 
-    contract: str
     broker: str
     investor: str
-    trade: str
-    status: TradeStatus
     terms: Terms
     block: Block
     funds: tuple[Fund, ...] = ()
-    funds_matched: int = 0
-    funds_total: int = 0
     cancelled_by: Role | None = None
-    change: Change | None = None
     calculation: Calculated | None = None
-    requests: tuple[Word, ...] = ()
     diagnosis: Diagnosis | None = None
 
     def words(self) -> Iterator[Word]:

@@ -11,8 +11,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from typing import NamedTuple
 
-from canonical.contracts.matching.v1.messages import messages_key
-from canonical.contracts.matching.v1.records import relationship
+from canonical.contracts.facade import messages_key, relationship
 from canonical.message import Role
 from canonical.result import TradeStatus
 from node.stats.finality import Certainty

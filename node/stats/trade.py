@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 
 from canonical.message import Kind, Role
 from canonical.result import Status, TradeStatus
+from node.history.trade_results import is_reply_only
 from node.stats.outcomes import Cause, Fund, Told, Unlike, Word, cause_of
 
 AGREED = (TradeStatus.MATCH_AGREED, TradeStatus.CHANGE_REQUESTED)
@@ -67,8 +68,8 @@ class Trade:
     def take(self, told: Told, position: int, sender: Role | None, *, replaces: bool) -> None:
         """Take the next result. sender: the side whose message caused it; replaces: that is a replacement."""
         self.contracts.add(told.contract)
-        if told.requests:
-            return  # it tells what was calculated, and of the trade nothing new
+        if is_reply_only(told):
+            return
         if replaces and self.status in AGREED:
             self.amended.append(position)
         self._change(told, sender)

@@ -16,16 +16,15 @@ from typing import Any, Final, NamedTuple
 
 from pydantic_core import from_json
 
-from canonical.contracts.matching.partner import Alone
-from canonical.contracts.matching.v1.lines import account_key
+from canonical.contracts.facade import Alone, account_key
 from canonical.contracts.state import Working
 from canonical.message import Role
 from canonical.result import TradeStatus
+from node.inspection.trade_summary import OPEN
 from node.inspection.trades import corrected_by, partner_of
 from node.inspection.view import View
 from node.store.store import each
 from node.trade_index.cash import CashLine, Sums
-from node.trade_index.trades import OPEN
 
 _IS_OPEN: Final = f"status IN ({', '.join(repr(one.value) for one in OPEN)})"  # as the index on them has it
 _ALONE: Final = f"""

@@ -14,9 +14,9 @@ from enum import StrEnum
 from adapters.errors import YakujoError
 from canonical.result import TradeStatus
 from canonical.trade import Side
+from node.inspection.trade_summary import OPEN
 from node.trade_index.cash import DateRange
 from node.trade_index.days_typed import with_plain_days
-from node.trade_index.trades import OPEN
 
 CHARACTERS_MAX = 200  # of a line, or of a condition
 WORDS_MAX = 8

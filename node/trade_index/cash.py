@@ -12,7 +12,7 @@ from decimal import Decimal
 
 from adapters.errors import YakujoError
 from canonical.amounts import difference, plain, total
-from canonical.contracts.matching.v1.lines import account_of
+from canonical.contracts.facade import account_of
 from canonical.identifiers import FundAccount
 from node.store.store import each
 

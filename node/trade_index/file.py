@@ -15,7 +15,7 @@ from node.base.exit_codes import TRY_AGAIN
 from node.store.connections import BUSY_SECONDS, Connection, connect, denied
 
 INDEX_FILE = "trades.index"  # in the data folder
-LAYOUT = 16  # of schema.sql: raise it with every change there or of what is written
+LAYOUT = 17  # of schema.sql: raise it with every change there or of what is written
 _SCHEMA = Path(__file__).with_name("schema.sql")
 _CACHE_KIB = 32_768
 _LOG_PAGES = 4_000  # as the store has it

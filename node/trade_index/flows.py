@@ -4,42 +4,51 @@ Of an agreed trade that is one amount; what a side has instructed of it, and wha
 it for that side. Of an open one the reader's own counts, else that of the other side.
 """
 
+import json
 import sqlite3
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from decimal import Decimal
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from pydantic_core import from_json
 
 from canonical.amounts import difference, plain, total
+from canonical.contracts.facade import Half, account_key, half_key
 from canonical.message import Role
 from canonical.result import TradeStatus
 from canonical.settlement.next_step import Standing
 from canonical.trade import Side
+from node.history.trade_results import find_standing
+from node.inspection.trade_summary import TradeSummary
+from node.store.store import each
 from node.trade_index.settling import Standings
 
-Json = dict[str, Any]
-Nets = dict[str, dict[str, Decimal]]  # by account, then by currency; none where only a quantity is known
-
-Deal = tuple[str, str]  # the investor's side, and the currency of the price
+Nets = dict[str, dict[str, str]]  # by account, then by currency; none where only a quantity is known
 
 AGREED = "agreed"
-ARE_AGREED = (TradeStatus.MATCH_AGREED.value, TradeStatus.CHANGE_REQUESTED.value)
-_ARE_OVER = (TradeStatus.CANCELLED.value, TradeStatus.CANCEL_AGREED.value)
-_LAST_AGREED = (
-    "SELECT outcome FROM outcome WHERE trade = ? AND status = 'MAGR' ORDER BY position DESC LIMIT 1"
-)
+ARE_AGREED = (TradeStatus.MATCH_AGREED, TradeStatus.CHANGE_REQUESTED)
+_ARE_OVER = (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
+_ABSENT = "\x00"  # in a row of the matching's Lines record
+_RECORDS = f"""
+    SELECT asked.value, class, state.value FROM json_each(?) AS asked CROSS JOIN state
+    WHERE state.key >= '{half_key("")}' || asked.value || '/heard'
+    AND state.key < '{half_key("")}' || asked.value || '/lines0'
+"""  # noqa: S608 - constants; the half's other records are long, and not needed
 
 
-class Half(NamedTuple):
-    """One side of a trade, as the state has it. lines: of its statements.
+class HalfFunds(NamedTuple):
+    """The funds that one side of a trade states."""
 
-    heard: the accounts of which the other side knows the money that it states; None: of all.
-    """
+    role: Role
+    nets: Nets
+    references: list[str]  # the side's own references of single funds
+    heard: frozenset[str] | None = None  # the accounts whose nets the other side may know; None: all
 
-    said: Json
-    lines: list[Json]
-    heard: frozenset[str] | None = None
+    @property
+    def disclosed(self) -> Nets:
+        """The nets as the other side knows them."""
+        heard = self.heard
+        return {key: net if heard is None or key in heard else {} for key, net in self.nets.items()}
 
 
 class Flow(NamedTuple):
@@ -56,41 +65,48 @@ class Flow(NamedTuple):
     amount: str | None
 
 
-def flows_of(
-    store: sqlite3.Connection,
-    trade: str,
-    halves: tuple[Half, ...],
-    deal: Deal,
-    status: str,
-    told: Standings,
-) -> list[Flow]:
-    """The amounts of a trade. told: how its instructions stand."""
-    if status in _ARE_OVER:
-        return []
-    stated = {half.said["role"]: _nets(half.lines) for half in halves}
-    broker, investor = stated.get(Role.BROKER.value, {}), stated.get(Role.INVESTOR.value, {})
-    if status in ARE_AGREED:
-        if broker and investor and broker != investor:
-            investor = _held(store, trade, investor)
-        agreed = list(_read_by(AGREED, investor, broker, deal))
-        return [*agreed, *carried_out(agreed, told)]
-    known = {half.said["role"]: _known(stated[half.said["role"]], half.heard) for half in halves}
-    if known == stated:
-        return [
-            *_read_by(Role.BROKER.value, broker, investor, deal),
-            *_read_by(Role.INVESTOR.value, investor, broker, deal),
-        ]
-    found = []
-    for reader, own, other in (
-        (Role.BROKER.value, broker, known.get(Role.INVESTOR.value, {})),
-        (Role.INVESTOR.value, investor, known.get(Role.BROKER.value, {})),
-    ):
-        found += [*_read_by(f"{reader} open", own, other, deal)]
-        found += [*_read_by(f"{reader} theirs", other, own, deal)]
+def read_funds(store: sqlite3.Connection, halves: Iterable[Half]) -> dict[str, HalfFunds]:
+    """Read the funds of many halves at once, by the id of the half."""
+    found = {half.id: HalfFunds(half.role, {}, []) for half in halves}
+    for name, kind, text in each(store, _RECORDS, json.dumps(list(found))):
+        record = from_json(text)
+        if kind == "Lines":
+            _add_lines(found[name], record["names"], record["rows"])
+        elif kind == "Heard":
+            found[name] = found[name]._replace(heard=frozenset(record.get("accounts", ())))
     return found
 
 
-def carried_out(agreed: list[Flow], told: Standings) -> Iterator[Flow]:
+def flows_of(
+    store: sqlite3.Connection, trade: TradeSummary, halves: Sequence[HalfFunds], told: Standings
+) -> list[Flow]:
+    """The amounts of a trade. told: how its instructions stand."""
+    if trade.status in _ARE_OVER:
+        return []
+    stated = {half.role: half.nets for half in halves}
+    broker, investor = stated.get(Role.BROKER, {}), stated.get(Role.INVESTOR, {})
+    if trade.status in ARE_AGREED:
+        if broker and investor and broker != investor:
+            investor = _held(store, trade.id, investor)
+        agreed = list(_read_by(AGREED, investor, broker, trade))
+        return [*agreed, *_carried_out(agreed, told)]
+    known = {half.role: half.disclosed for half in halves}
+    if known == stated:
+        return [
+            *_read_by(Role.BROKER.value, broker, investor, trade),
+            *_read_by(Role.INVESTOR.value, investor, broker, trade),
+        ]
+    found = []
+    for reader, own, other in (
+        (Role.BROKER.value, broker, known.get(Role.INVESTOR, {})),
+        (Role.INVESTOR.value, investor, known.get(Role.BROKER, {})),
+    ):
+        found += [*_read_by(f"{reader} open", own, other, trade)]
+        found += [*_read_by(f"{reader} theirs", other, own, trade)]
+    return found
+
+
+def _carried_out(agreed: list[Flow], told: Standings) -> Iterator[Flow]:
     """The agreed amounts that a side has instructed, or that have settled for it."""
     for (account, role), (standing, _) in told.items():
         if standing in (Standing.INSTRUCTED, Standing.SETTLED):
@@ -98,54 +114,45 @@ def carried_out(agreed: list[Flow], told: Standings) -> Iterator[Flow]:
             yield from (flow._replace(standing=f"{role} {standing}") for flow in own)
 
 
-def _known(nets: Nets, heard: frozenset[str] | None) -> Nets:
-    """A side's amounts as the other side knows them."""
-    if heard is None:
-        return nets
-    return {account: of if account in heard else {} for account, of in nets.items()}
-
-
-def _read_by(standing: str, own: Nets, other: Nets, deal: Deal) -> Iterator[Flow]:
-    side, currency = deal
+def _read_by(standing: str, own: Nets, other: Nets, trade: TradeSummary) -> Iterator[Flow]:
+    pays = trade.side is Side.BUY
     for account in own | other:
         nets = own.get(account) or other.get(account)
         if nets:
             for unit, net in nets.items():
-                yield Flow(standing, account, unit, plain(-net if side == Side.BUY else net))
+                yield Flow(standing, account, unit, _negated(net) if pays else net)
         else:
-            yield Flow(standing, account, currency, None)
+            yield Flow(standing, account, trade.currency or "", None)
 
 
-def _nets(statements: Iterable[Json]) -> Nets:
-    found: Nets = {}
-    for lines in statements:
-        names = lines["names"]
-        places = (names.index("net"), names.index("currency")) if "net" in names else None
-        for row in lines["rows"]:
-            account, _, *figures = row.split("\n")
-            nets = found.setdefault(account, {})
-            if places is not None and figures[places[0]] != "\x00":
-                amount, unit = _amount(figures[places[0]], figures[places[1]])
-                nets[unit] = total([nets[unit], amount]) if unit in nets else amount
-    return found
+def _negated(number: str) -> str:
+    """Negate a number in canonical form. Nets stay text, as most are never calculated with."""
+    return number if number == "0" else number[1:] if number.startswith("-") else f"-{number}"
+
+
+def _add_lines(funds: HalfFunds, names: list[str], rows: list[str]) -> None:
+    """Add the rows of one Lines record. A net that names no currency is in that of the price."""
+    places = (names.index("net"), names.index("currency")) if "net" in names else None
+    for row in rows:
+        account, reference, *figures = row.split("\n")
+        nets = funds.nets.setdefault(account, {})
+        if reference != _ABSENT:
+            funds.references.append(reference)
+        if places is not None and figures[places[0]] != _ABSENT:
+            net, _, unit = figures[places[0]].partition(" ")
+            unit = unit or figures[places[1]]
+            nets[unit] = plain(total([Decimal(nets[unit]), Decimal(net)])) if unit in nets else net
 
 
 def _held(store: sqlite3.Connection, trade: str, investor: Nets) -> Nets:
     """The figures that count where the sides match within tolerance."""
-    row = store.execute(_LAST_AGREED, (trade,)).fetchone()
-    found = {account: dict(nets) for account, nets in investor.items()}
-    for fund in from_json(row[0]).get("funds", ()) if row is not None else ():
-        account = "{scheme}:{code}".format(**fund["account"])
-        for one in fund.get("differences", ()):
+    result, found = find_standing(store, trade), dict(investor)
+    for fund in result.funds if result is not None else ():
+        account = account_key(fund.account)
+        for one in fund.differences:
             nets = found.get(account) or {}
-            if one["field"] == "net" and one.get("holds") and len(nets) == 1:
+            if one.field == "net" and one.holds and len(nets) == 1:
                 ((unit, net),) = nets.items()
-                apart = difference(_amount(one["holds"], "")[0], _amount(one["investor"], "")[0])
-                found[account] = {unit: total([net, apart])}
+                holds, stated = (Decimal(text.partition(" ")[0]) for text in (one.holds, one.investor))
+                found[account] = {unit: plain(total([Decimal(net), difference(holds, stated)]))}
     return found
-
-
-def _amount(text: str, currency: str) -> tuple[Decimal, str]:
-    """An amount, and its currency: that of the price where it names none."""
-    number, _, unit = text.partition(" ")
-    return Decimal(number), unit or currency

@@ -1,25 +1,19 @@
-"""Trades read from the store, beside the rows that the index has of them: what both writing and showing need.
-
-groups_of(index, store, names) -> Group        trades_of(store, times, groups) -> (Group, its trades)
-"""
+"""Trades read from the store, beside the rows that the index has of them: for both writing and showing."""
 
 import json
 import sqlite3
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Set as AbstractSet
 from typing import Any, NamedTuple
 
-from node.trade_index.flows import Half
-from node.trade_index.stored_trade import (
-    Standing,
-    StoredTrade,
-    Times,
-    cancelled_trade,
-    halves_of,
-    stored_trade,
-)
+from canonical.contracts.facade import Half
+from canonical.result import TradeStatus
+from node.history.trade_results import has_cancellation
+from node.inspection.trade_summary import StoredTrade, read_halves, read_trade, read_trades
+from node.trade_index.heard import ToldAt
 
-ROWS_OF_HALVES = """
+_ROWS_OF_HALVES = """
     SELECT half.id, number, shown.id, other, relationship, trade_date, settlement_date, status, isin,
            japan_code, quantity, amount, would_fail, changed, facts, funds, words
     FROM json_each(?) AS asked CROSS JOIN half ON half.id = asked.value
@@ -30,27 +24,45 @@ Row = tuple[Any, ...]
 
 
 class Group(NamedTuple):
-    """Halves that are or were paired with each other, and the rows of their trades, by number.
+    """Halves that are or were paired with each other."""
 
-    firsts: the earlier half of each trade, with the later one.
-    """
+    halves: AbstractSet[str]
+    before: dict[int, Row]  # the index's rows of their trades, by number
+    trades: list[StoredTrade]  # their trades as the store has them now
 
-    halves: Mapping[str, Half | None]
-    before: dict[int, Row]
-    firsts: list[tuple[Half, Half | None]]
+    def list_agreed(self) -> list[ToldAt]:
+        """List the agreed trades, each with the position of its last result."""
+        agreed = (trade for trade, _ in self.trades if trade.status is TradeStatus.MATCH_AGREED)
+        return [(trade.id, trade.changed) for trade in agreed if trade.changed is not None]
 
 
-def groups_of(index: sqlite3.Connection, store: sqlite3.Connection, names: Iterable[str]) -> Iterator[Group]:
-    """These halves with all that they are or were paired with: read together, which costs a third."""
+def read_groups(index: sqlite3.Connection, store: sqlite3.Connection, names: Iterable[str]) -> list[Group]:
+    """Read the trades of some halves, and of all that these are or were paired with."""
+    found = list(_connect(index, store, names))
+    pairs = [pair for halves, _ in found for pair in _pairs(halves)]
+    trades = {trade.summary.id: trade for trade in read_trades(store, pairs)}
+    for name in (name for halves, _ in found for name, half in halves.items() if half is None):
+        if has_cancellation(store, name) and (cancelled := read_trade(store, name)) is not None:
+            trades[name] = cancelled
+    return [
+        Group(halves.keys(), before, [trades[name] for name in halves if name in trades])
+        for halves, before in found
+    ]
+
+
+def _connect(
+    index: sqlite3.Connection, store: sqlite3.Connection, names: Iterable[str]
+) -> Iterator[tuple[dict[str, Half | None], dict[int, Row]]]:
+    """Yield each set of connected halves with its index rows. A half that the store has dropped is None."""
     halves, rows = dict[str, Half | None](), dict[str, Row]()
     near = defaultdict[str, set[str]](set)
     asked = list(names)
     while asked:
-        found = halves_of(store, asked)
-        rows |= {name: row for name, *row in index.execute(ROWS_OF_HALVES, (json.dumps(asked),))}
+        found = read_halves(store, asked)
+        rows |= {name: row for name, *row in index.execute(_ROWS_OF_HALVES, (json.dumps(asked),))}
         for name in asked:
             half = halves[name] = found.get(name)
-            paired = (half.said.get("other") if half is not None else None, *rows.get(name, ())[1:3])
+            paired = (half.other if half is not None else None, *rows.get(name, ())[1:3])
             for other in paired:
                 if other is not None and other != name:
                     near[name].add(other)
@@ -64,34 +76,14 @@ def groups_of(index: sqlite3.Connection, store: sqlite3.Connection, names: Itera
             together |= {name: halves.pop(name) for name in fresh}
             found_last += fresh
         before = {rows[name][0]: tuple(rows[name]) for name in together if name in rows}
-        yield Group(together, before, list(_firsts(together)))
+        yield together, before
 
 
-def trades_of(
-    store: sqlite3.Connection, times: Times, groups: Iterable[Group]
-) -> Iterator[tuple[Group, list[StoredTrade]]]:
-    """Groups with their trades as they stand now."""
-    every = list(groups)
-    if not every:
-        return
-    standing = Standing(store, (half for group in every for half, _ in group.firsts))
-    for group in every:
-        trades = [stored_trade(store, times, standing, *pair) for pair in group.firsts]
-        for name in (name for name, half in group.halves.items() if half is None):
-            if (cancelled := cancelled_trade(store, times, name)) is not None:
-                trades.append(cancelled)
-        yield group, trades
-
-
-def _firsts(halves: Mapping[str, Half | None]) -> Iterator[tuple[Half, Half | None]]:
-    """The earlier half of each trade, with the later one."""
-    for half in halves.values():
-        if half is not None:
-            other = halves.get(half.said.get("other") or "")
-            if other is None or _order(half) < _order(other):
-                yield half, other
-
-
-def _order(half: Half) -> tuple[int, str]:
-    """The earlier of two halves is less."""
-    return half.said["opened"], half.said["id"]
+def _pairs(halves: Mapping[str, Half | None]) -> Iterator[tuple[Half, ...]]:
+    """Yield the halves of each trade, the earlier one first."""
+    for half in filter(None, halves.values()):
+        other = halves.get(half.other or "")
+        if other is None:
+            yield (half,)
+        elif (half.opened, half.id) < (other.opened, other.id):
+            yield half, other

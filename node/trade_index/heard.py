@@ -6,8 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from pydantic_core import from_json
 
-from canonical.contracts.matching.v1.messages import messages_key
-from canonical.contracts.matching.v1.records import relationship
+from canonical.contracts.facade import messages_key, relationship
 
 Halves = dict[str, None]
 ToldAt = tuple[str, int]

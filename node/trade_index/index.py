@@ -22,6 +22,7 @@ from types import TracebackType
 from typing import Any, NamedTuple
 
 from canonical.result import TradeStatus
+from node.inspection.trade_summary import OPEN
 from node.inspection.view import View
 from node.store.store import each
 from node.trade_index.apart import apart, counted_once
@@ -33,7 +34,7 @@ from node.trade_index.listing import COLUMNS, indexed_trade
 from node.trade_index.news import News, NewTrade
 from node.trade_index.rows import PLACES
 from node.trade_index.searching import Found, search, unknown
-from node.trade_index.trades import OPEN, Filled, IndexedTrade
+from node.trade_index.trades import Filled, IndexedTrade
 
 _OF_INSTITUTION = "relationship IN (SELECT relationship FROM relationship WHERE ?1 IN (broker, investor))"
 LATE_DAYS_MAX = 10  # that a trade is shown which should have settled

@@ -1,11 +1,8 @@
-"""Trades as lists have them: from a row of the index, or one from the store itself.
+"""Trades as lists have them: from a row of the index, or one from the store itself."""
 
-indexed_trade(row) -> IndexedTrade      trade_in_store(store, name) -> IndexedTrade | None
-"""
-
-import json
 import sqlite3
 from collections.abc import Sequence
+from dataclasses import fields
 from datetime import date
 from decimal import Decimal
 from functools import lru_cache
@@ -17,16 +14,10 @@ from pydantic_core import from_json
 from canonical.message import Role
 from canonical.result import TradeStatus
 from canonical.trade import Side
+from node.inspection.trade_summary import TradeSummary, read_trade
 from node.register.ledger_time import moment
 from node.trade_index.rows import PLACES
-from node.trade_index.stored_trade import (
-    Standing,
-    StoredTrade,
-    Times,
-    cancelled_trade,
-    halves_of,
-    stored_trade,
-)
+from node.trade_index.stored_trade import IndexEntry, read_entries
 from node.trade_index.trades import IndexedTrade
 
 COLUMNS = """
@@ -45,24 +36,15 @@ _day = lru_cache(1_000)(date.fromordinal)
 
 def trade_in_store(store: sqlite3.Connection, name: str) -> IndexedTrade | None:
     """A trade as the index would have it, by the id of its earlier half; None where there is none."""
-    half = halves_of(store, [name]).get(name)
-    if half is None:
-        found = cancelled_trade(store, Times(store), name)
-    else:
-        other = half.said.get("other")
-        paired = halves_of(store, [other]).get(other) if other else None
-        found = stored_trade(store, Times(store), Standing(store, [half]), half, paired)
-    return listed(found) if found is not None else None
+    found = read_trade(store, name)
+    return listed(next(read_entries(store, [found]))) if found is not None else None
 
 
-def listed(found: StoredTrade) -> IndexedTrade:
+def listed(entry: IndexEntry) -> IndexedTrade:
     """A trade of the store as the index would have it."""
-    days = [date.fromisoformat(day).toordinal() for day in (found.trade_date, found.settlement_date)]
-    number, codes = found.opened * PLACES, (found.isin, found.japan_code)
-    sides = (found.broker, found.investor)
-    return indexed_trade(
-        (number, found.id, *sides, *days, found.status, *codes, found.changed, json.dumps(found.facts))
-    )
+    summary = {field.name: getattr(entry.summary, field.name) for field in fields(TradeSummary)}
+    amount = Decimal(entry.amount) if entry.amount is not None else None
+    return IndexedTrade(**summary, amount=amount, since=moment(entry.since))
 
 
 def indexed_trade(row: Sequence[Any]) -> IndexedTrade:

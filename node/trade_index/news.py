@@ -4,7 +4,6 @@ A node at its full rate agrees a hundred trades in a second. Who looks at the da
 counted here, and the file gets them in larger steps. Of open trades all is known that lists show.
 """
 
-import json
 import sqlite3
 import time
 from collections import Counter
@@ -14,17 +13,18 @@ from datetime import date
 from typing import NamedTuple
 
 from canonical.result import TradeStatus
+from node.history.trade_results import filter_unlike_details
 from node.inspection.view import View
 from node.store.store import each
 from node.trade_index.following import has_gap
-from node.trade_index.groups import Group, groups_of, trades_of
+from node.trade_index.groups import Group, read_groups
 from node.trade_index.heard import ToldAt
-from node.trade_index.just_agreed import JustAgreed, just_agreed
 from node.trade_index.listing import listed
 from node.trade_index.moment import Known, Moment, has, known_in, unsettled_in
-from node.trade_index.rows import PLACES, number_of
-from node.trade_index.stored_trade import StoredTrade, Times
-from node.trade_index.trades import OPEN, IndexedTrade
+from node.trade_index.rows import PLACES
+from node.trade_index.settling import filter_instructed
+from node.trade_index.stored_trade import read_entries
+from node.trade_index.trades import IndexedTrade
 
 ROWS_MAX = 2_000  # of outcomes at once: what is more is better written to the file
 UNDER_WAY = 5  # messages that are waited for: with fewer of them nothing is left to a later look
@@ -33,12 +33,6 @@ LATE_SECONDS = 0.3  # for so long a new trade may wait for the other side's word
 
 _HEARD = """
     SELECT position, MAX(kind = 'result') FROM outcome WHERE rowid > ? AND rowid <= ? GROUP BY position
-"""
-_STATUS = TradeStatus.MATCH_AGREED.value
-_WRITTEN = """
-    SELECT half.id, number, shown.id, other, relationship, trade_date, status
-    FROM json_each(?) AS asked CROSS JOIN half ON half.id = asked.value
-    CROSS JOIN shown ON number = half.trade CROSS JOIN trade USING (number)
 """
 
 Place = tuple[int, str, str, str]
@@ -118,14 +112,11 @@ class News:
         self._known, self._unsettled = moment.known, moment.unsettled
         try:
             done = set[str]()
-            agreed = self._read(index, view.connection, names, outcomes.told.keys(), done)
+            agreed = self._read(index, view.connection, names, done)
             before, self._rested_on = self._rested_on, outcomes.rests_on(agreed)  # receipts are left longer
             known = self._rested_on | before
             accepted = outcomes.accepted(view.connection, known).keys() - waiting.keys() - done
-            # Most of them were agreed a look ago: what they were paired with is asked, too.
-            had = (self._entries[name].halves for name in accepted if name in self._entries)
-            likely = {half for halves in had for half in halves} - done
-            self._read(index, view.connection, accepted | likely, likely, done)
+            self._read(index, view.connection, accepted, done)
         except _UntoldError:
             self._written = {}
             return False
@@ -178,69 +169,45 @@ class News:
         return left if len(left) >= UNDER_WAY else {}
 
     def _read(
-        self,
-        index: sqlite3.Connection,
-        store: sqlite3.Connection,
-        names: Iterable[str],
-        told: AbstractSet[str],
-        done: set[str],
+        self, index: sqlite3.Connection, store: sqlite3.Connection, names: Iterable[str], done: set[str]
     ) -> set[ToldAt]:
         """Read how the trades of some halves stand now, and of all that were part of them.
 
-        told: those that may be agreed, with nothing else to show. Gives those that are.
-        done: halves that were read.
+        Gives those that are agreed. done: halves that were read.
         """
-        times, waiting, agreed = Times(store), set(names), set[ToldAt]()
+        waiting, agreed = set(names), set[ToldAt]()
         while waiting:
             if waiting & done:
                 raise _UntoldError
-            lost = set[str]()
-            for one, entry in self._just_agreed(index, store, waiting & told):
-                lost |= self._put(entry)
-                done |= entry.halves
-                agreed.add((one.name, one.changed))
-            rest = [name for name in waiting if name not in done]
-            for group, trades in trades_of(store, times, groups_of(index, store, rest)):
-                lost |= self._put(self._entry(group, trades))
-                done |= group.halves.keys()
+            groups, lost = read_groups(index, store, waiting), set[str]()
+            to_list = _read_listed(store, groups)
+            for group in groups:
+                lost |= self._put(self._entry(group, to_list))
+                done |= group.halves
+                agreed.update(group.list_agreed())
             waiting = {half for half in lost if half not in self._entries}
         return agreed
 
-    def _just_agreed(
-        self, index: sqlite3.Connection, store: sqlite3.Connection, names: Iterable[str]
-    ) -> Iterator[tuple[JustAgreed, _Entry]]:
-        """Those trades of some halves that are agreed and have nothing else to show: they cost least."""
-        found = list(just_agreed(store, names))
-        rows = each(index, _WRITTEN, json.dumps([half for one in found for half in one[:2]]))
-        written = {half: row for half, *row in rows}
-        for one in found:
-            pair, before = {*one[:2]}, [written[half] for half in one[:2] if half in written]
-            if any({row[1], row[2] or one.name} - pair or row[5] == TradeStatus.UNKNOWN for row in before):
-                continue
-            place = number_of(one.trade_date), one.broker, one.investor, _STATUS
-            self._opened.setdefault(place[:3], one.opened)
-            yield one, _Entry(pair, [place], {row[0]: self._place(*row[3:]) for row in before}, {})
-
-    def _entry(self, group: Group, trades: list[StoredTrade]) -> _Entry:
+    def _entry(self, group: Group, to_list: Mapping[str, NewTrade]) -> _Entry:
         before = {number: self._place(row[3], row[4], row[6]) for number, row in group.before.items()}
         numbers = {row[1]: number for number, row in group.before.items()}
         for half in group.halves:
             if (old := self._entries.get(half)) is not None:
                 numbers |= {kept.trade.id: number for number, kept in old.shown.items()}
         places, shown = list[Place](), dict[int, NewTrade]()
-        for one in trades:
-            places.append((number_of(one.trade_date), one.broker, one.investor, one.status))
+        for one, _ in group.trades:
+            places.append((one.trade_date.toordinal(), one.broker, one.investor, one.status))
             self._opened.setdefault(places[-1][:3], one.opened)
-            if one.status in OPEN or one.would_fail:
+            if one.id in to_list:
                 number = numbers.get(one.id)
                 if number is None or number // PLACES != one.opened:
                     number = one.opened * PLACES + PLACES // 2  # after those that the file has there
                     while number in self.shown or number in shown:
                         number += 1
-                shown[number] = NewTrade(listed(one), one.would_fail)
+                shown[number] = to_list[one.id]
         if TradeStatus.UNKNOWN in {place[3] for place in (*places, *before.values())}:
             raise _UntoldError  # others that were opened with it may stand differently, too
-        return _Entry(group.halves.keys(), places, before, shown)
+        return _Entry(group.halves, places, before, shown)
 
     def _place(self, relationship: int, day: int, status: str) -> Place:
         return day, *self._pairs[relationship], status
@@ -273,3 +240,15 @@ class News:
             self._counts[place] += more
         for place in entry.before.values():
             self._counts[place] -= more
+
+
+def _read_listed(store: sqlite3.Connection, groups: Iterable[Group]) -> dict[str, NewTrade]:
+    """Read the trades that are open or would fail. The others, nearly all, are only counted."""
+    trades = [trade for group in groups for trade in group.trades]
+    may_fail = filter_instructed(store, (summary for summary, _ in trades), eventful=True)
+    may_fail |= filter_unlike_details(store, (summary.id for summary, _ in trades))
+    entries = read_entries(
+        store, [one for one in trades if one.summary.is_open or one.summary.id in may_fail]
+    )
+    shown = (entry for entry in entries if entry.summary.is_open or entry.would_fail)
+    return {entry.summary.id: NewTrade(listed(entry), entry.would_fail) for entry in shown}

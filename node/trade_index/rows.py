@@ -5,23 +5,21 @@ import sqlite3
 from collections import Counter
 from collections.abc import Iterable
 from collections.abc import Set as AbstractSet
-from datetime import date
 from decimal import Decimal
-from functools import lru_cache
-from itertools import groupby
+from itertools import groupby, islice
 from operator import itemgetter
 from typing import Any
 
 from pydantic_core import to_json
 
+from canonical.amounts import plain
 from canonical.result import TradeStatus
+from node.inspection.trade_summary import OPEN
 from node.store.store import each
 from node.trade_index.cash import Cash
-from node.trade_index.groups import Row, groups_of, trades_of
+from node.trade_index.groups import Group, Row, read_groups
 from node.trade_index.heard import ToldAt
-from node.trade_index.plain_trades import plain_trades
-from node.trade_index.stored_trade import StoredTrade, Times
-from node.trade_index.trades import OPEN
+from node.trade_index.stored_trade import IndexEntry, read_entries
 
 PLACES = 65_536  # numbers for trades that stand at one ledger position, which are a few
 PARTS = 10_000  # of a unit, in which quantities and amounts are compared
@@ -48,7 +46,6 @@ _COUNT = """
     ON CONFLICT DO UPDATE SET trades = trades + excluded.trades
 """
 _COUNT_NONE = "DELETE FROM counted WHERE (trade_date, relationship, status) = (?, ?, ?) AND trades = 0"
-_AGREED = TradeStatus.MATCH_AGREED.value
 _OPEN = frozenset(status.value for status in OPEN)
 _FORGET_WORDS = "INSERT INTO letters (letters, rowid, words) VALUES ('delete', ?, ?)"
 _HIGHEST_AT = f"""
@@ -56,10 +53,6 @@ _HIGHEST_AT = f"""
         SELECT MAX(number) FROM trade WHERE number >= value * {PLACES} AND number < (value + 1) * {PLACES})
     FROM json_each(?)
 """  # noqa: S608 - our own words
-
-
-_Read = tuple[AbstractSet[str], dict[int, Row], list[StoredTrade]]
-"""Halves, the rows that their trades had, by number, and these trades as they are now."""
 
 
 class Rows:
@@ -76,7 +69,6 @@ class Rows:
         self._relationships: dict[tuple[str, str], int] = {}
         self._cash = Cash(index)
         self._counts = Counter[tuple[int, int, str]]()  # trades that are more or fewer now
-        self._times = Times(store)
         self._done: set[str] = set()  # halves whose trades are written
         self._new: dict[str, list[Row]] = {query: [] for query in (_NEW, _NEW_SHOWN, _NEW_HALF)}
         self._words: dict[int, str] = {}  # new ones, by the number of their trade
@@ -96,11 +88,9 @@ class Rows:
         waiting = dict.fromkeys(name for name in names if name not in self._done)
         while waiting:
             others = []
-            for halves, before, trades in self._read(waiting):
-                others += self._write(halves, before, trades)
-                for one in trades:
-                    if one.status == _AGREED and one.changed is not None:
-                        agreed.add((one.id, one.changed))
+            for group, entries in self._read(waiting):
+                others += self._write(group.halves, group.before, entries)
+                agreed.update(group.list_agreed())
             self._insert()
             waiting = dict.fromkeys(name for name in others if name not in self._done)
         self._cash.write()
@@ -112,23 +102,14 @@ class Rows:
         self._counts.clear()
         return agreed
 
-    def _read(self, names: Iterable[str]) -> list[_Read]:
+    def _read(self, names: Iterable[str]) -> list[tuple[Group, list[IndexEntry]]]:
         """The trades of some halves, with all that were paired with them."""
-        read: list[_Read] = []
-        rest = dict.fromkeys(names)
-        for trade, before in plain_trades(self._index, self._store, self._times, rest):
-            halves = {trade.id, str(trade.other)}
-            read.append((halves, before, [trade]))
-            for name in halves:
-                rest.pop(name, None)
-        groups = groups_of(self._index, self._store, rest)
-        read += [
-            (group.halves.keys(), group.before, trades)
-            for group, trades in trades_of(self._store, self._times, groups)
-        ]
-        positions = {trade.opened for _, _, trades in read for trade in trades}
+        groups = read_groups(self._index, self._store, names)
+        trades = [trade for group in groups for trade in group.trades]
+        positions = {trade.summary.opened for trade in trades}
         self._last_at = dict(each(self._index, _HIGHEST_AT, json.dumps(list(positions))))
-        return read
+        entries = read_entries(self._store, trades)
+        return [(group, list(islice(entries, len(group.trades)))) for group in groups]
 
     def count(self, day: int, relationship: int, status: str, more: int) -> None:
         """Count trades: more of them, or fewer. They are written with the next rows."""
@@ -152,57 +133,58 @@ class Rows:
         self._forgotten.clear()
 
     def _write(
-        self, halves: AbstractSet[str], before: dict[int, Row], trades: list[StoredTrade]
+        self, halves: AbstractSet[str], before: dict[int, Row], entries: list[IndexEntry]
     ) -> list[str]:
         """Write the trades of some halves. before: the rows that they had, by number.
 
         Gives others that were opened with them, if it is unknown how those stand, or was.
         """
         self._done.update(halves)
-        kept = {name for trade in trades for name in (trade.id, trade.other)}
+        kept = {name for entry in entries for name in (entry.summary.id, entry.other)}
         for name in halves - kept:
             self._index.execute("DELETE FROM half WHERE id = ?", (name,))
         unknown = {number for number, row in before.items() if row[6] == TradeStatus.UNKNOWN}
-        for trade in trades:
-            number = self._put(trade, before)
-            if trade.status == TradeStatus.UNKNOWN:
+        for entry in entries:
+            number = self._put(entry, before)
+            if entry.summary.status is TradeStatus.UNKNOWN:
                 unknown ^= {number}
         for row in before.values():
             self._delete(row)
         return [name for number in unknown for name in self._opened_with(number)]
 
-    def _put(self, trade: StoredTrade, before: dict[int, tuple[Any, ...]]) -> int:
+    def _put(self, entry: IndexEntry, before: dict[int, tuple[Any, ...]]) -> int:
         """Write a trade; its number. before: the rows to replace, by number: one that is is taken out."""
+        trade, status = entry.summary, entry.summary.status.value
         number = next((one for one, row in before.items() if row[1] == trade.id), None)
         if number is None or number // PLACES != trade.opened:
             number = self._free_at(trade.opened)
-        days = number_of(trade.trade_date), number_of(trade.settlement_date)
+        days = trade.trade_date.toordinal(), trade.settlement_date.toordinal()
         relationship = self.relationship(trade.broker, trade.investor)
-        figures = _in_parts(trade.quantity), _in_parts(trade.amount)
+        figures = _in_parts(trade.quantity), _in_parts(entry.amount)
         codes = trade.isin, trade.japan_code
-        chosen_by = (relationship, *days, trade.status, *codes, *figures, int(trade.would_fail))
-        facts, flows = to_json(trade.facts).decode(), to_json(trade.flows).decode()
-        row = (number, trade.id, trade.other, *chosen_by, trade.changed, facts, flows, trade.words)
+        chosen_by = (relationship, *days, status, *codes, *figures, int(entry.would_fail))
+        facts, flows = to_json(_facts(entry)).decode(), to_json(entry.flows).decode()
+        row = (number, trade.id, entry.other, *chosen_by, trade.changed, facts, flows, entry.words)
         old = before.pop(number, None)
         if old == row:
             return number
         if old is not None:
             self.count(old[4], old[3], old[6], -1)
             self._cash.take(old[5], old[3], json.loads(old[14]))
-        self.count(days[0], relationship, trade.status, 1)
-        self._cash.add(days[1], relationship, trade.flows)
-        if old is None or old[15] != trade.words:
+        self.count(days[0], relationship, status, 1)
+        self._cash.add(days[1], relationship, entry.flows)
+        if old is None or old[15] != entry.words:
             if old is not None:
                 self._forget(number, old[15])
-            self._words[number] = trade.words
-        shown = (trade.id, trade.other, trade.changed, self._last, facts, flows, trade.words)
+            self._words[number] = entry.words
+        shown = (trade.id, entry.other, trade.changed, self._last, facts, flows, entry.words)
         if old is None:  # most are new: replacing would make SQLite ready to take it back
             self._new[_NEW].append((number, *chosen_by))
             self._new[_NEW_SHOWN].append((number, *shown))
         else:
             self._index.execute(_CHANGE, (*chosen_by, number))
             self._index.execute(_CHANGE_SHOWN, (*shown, number))
-        for name in (trade.id, trade.other):
+        for name in (trade.id, entry.other):
             if name is not None and (old is None or name not in old[1:3]):
                 self._new[_NEW_HALF].append((name, number))
         return number
@@ -243,10 +225,14 @@ class Rows:
         return known
 
 
-@lru_cache(1_000)
-def number_of(day: str) -> int:
-    """A day as it is kept."""
-    return date.fromisoformat(day).toordinal()
+def _facts(entry: IndexEntry) -> list[Any]:
+    """Return the column `facts`, which `listing.indexed_trade` reads, and searches by place."""
+    trade = entry.summary
+    quantity, price = (plain(one) if one is not None else None for one in (trade.quantity, trade.price))
+    return [
+        *(trade.side, quantity, price, trade.currency, entry.amount, sorted(trade.spoke), entry.since),
+        *(trade.funds_matched, trade.funds_total, trade.broker_references, trade.investor_references),
+    ]
 
 
 def in_parts(figure: Decimal) -> int:
@@ -254,5 +240,5 @@ def in_parts(figure: Decimal) -> int:
     return min(int(figure * PARTS), FIGURE_MAX)
 
 
-def _in_parts(figure: str | None) -> int | None:
+def _in_parts(figure: Decimal | str | None) -> int | None:
     return in_parts(Decimal(figure)) if figure is not None else None

@@ -1,34 +1,33 @@
-"""How an agreed trade comes to settle: what custodians were told, and whether something would make it fail.
+"""How an agreed trade comes to settle: what custodians were told, and whether it would fail."""
 
-standings(store, said, trade) -> how the last instruction of each fund and side stands
-would_fail(store, trade, outcome, told) -> bool
-moves_anyway(store, said, trade) -> bool        of a cancelled trade
-"""
-
+import json
 import sqlite3
-from collections.abc import Mapping
-from typing import Any, NamedTuple
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
 
+from canonical.result import TradeStatus, is_told_alone
 from canonical.settlement.next_step import Standing
+from node.history.trade_results import find_standing
+from node.inspection.trade_summary import TradeSummary
 from node.settlement.holds import HOLD
 from node.settlement.records import DELIVERED
 from node.settlement.shown import settling_by_account
+from node.store.store import each
 
-IS_EVENTFUL = f"""(standing <> '{Standing.INSTRUCTED}' OR {HOLD} IS NOT NULL OR EXISTS (
+_IS_EVENTFUL = f"""(standing <> '{Standing.INSTRUCTED}' OR {HOLD} IS NOT NULL OR EXISTS (
     SELECT 1 FROM custodian_answer AS answered
     WHERE answered.institution = instruction.institution AND about = instruction.reference))
 """  # noqa: S608 - constants
 """SQL for whether more has happened to a row of `instruction` than that it was sent."""
 _INSTRUCTED = f"""
-    SELECT account, institution, {IS_EVENTFUL}, {DELIVERED} IS 0
+    SELECT account, institution, {_IS_EVENTFUL}, {DELIVERED} IS 0
     FROM instruction WHERE institution IN (?1, ?2) AND trade = ?3
 """  # noqa: S608 - as above
-_AGREED = """
-    SELECT outcome FROM outcome WHERE trade = ? AND status = 'MAGR' AND NOT instr(outcome, ?)
-    ORDER BY position DESC LIMIT 1
+_AMONG = """
+    SELECT value ->> 0 FROM json_each(?) WHERE EXISTS (
+        SELECT 1 FROM instruction WHERE institution IN (value ->> 1, value ->> 2) AND trade = value ->> 0
+        AND {})
 """
-TOLD_ALONE = '"code":"TELL"'  # a difference that parts nobody; within a text, quotes would be escaped
-ASKED_FOR = '"requests":[{'  # a result that tells of some funds alone
 
 
 class Told(NamedTuple):
@@ -42,31 +41,40 @@ Standings = Mapping[tuple[str, str], Told]
 """By account and role."""
 
 
-def standings(store: sqlite3.Connection, said: Mapping[str, Any], trade: str) -> Standings:
+def filter_instructed(
+    store: sqlite3.Connection, trades: Iterable[TradeSummary], *, eventful: bool = False
+) -> set[str]:
+    """Return the ids of the trades with an instruction. eventful: one that was more than just sent."""
+    if not each(store, "SELECT 1 FROM instruction LIMIT 1"):  # many nodes instruct no custodian
+        return set()
+    asked = json.dumps([(trade.id, trade.broker, trade.investor) for trade in trades])
+    return {name for (name,) in each(store, _AMONG.format(_IS_EVENTFUL if eventful else "TRUE"), asked)}
+
+
+def standings(store: sqlite3.Connection, trade: TradeSummary) -> Standings:
     """How the last instruction of each fund and side stands, where the side has instructed one."""
-    rows = store.execute(_INSTRUCTED, (said["broker"], said["investor"], trade)).fetchall()
-    roles = {said[role]: role for role in ("broker", "investor")}
+    rows = store.execute(_INSTRUCTED, (trade.broker, trade.investor, trade.id)).fetchall()
+    roles = {trade.broker: "broker", trade.investor: "investor"}
     found = {
         (account, roles[lei]): Told(Standing.INCOMPLETE if is_queued else Standing.INSTRUCTED, is_stuck=False)
         for account, lei, _, is_queued in rows
     }
     for lei in {lei for _, lei, is_eventful, _ in rows if is_eventful}:
-        for account, one in settling_by_account(store, lei, trade).items():
+        for account, one in settling_by_account(store, lei, trade.id).items():
             found[account, roles[lei]] = Told(one.standing, one.is_stuck)
     return found
 
 
-def would_fail(store: sqlite3.Connection, trade: str, outcome: str | None, told: Standings) -> bool:
-    """Whether both sides hear of a wrong detail of an agreed trade, or a custodian cannot carry it out.
+def would_fail(store: sqlite3.Connection, trade: TradeSummary, told: Standings, *, may_differ: bool) -> bool:
+    """Return whether an agreed trade would not settle, or a cancelled one would.
 
-    outcome: its last result.
+    may_differ: its settlement details may be unlike; only then is its result read.
     """
-    if outcome is not None and ASKED_FOR in outcome:
-        row = store.execute(_AGREED, (trade, ASKED_FOR)).fetchone()
-        outcome = row[0] if row is not None else None
-    return (outcome is not None and TOLD_ALONE in outcome) or any(one.is_stuck for one in told.values())
-
-
-def moves_anyway(store: sqlite3.Connection, said: Mapping[str, Any], trade: str) -> bool:
-    """Whether a custodian has not taken back what it was told of a trade that is cancelled."""
-    return any(one.standing == Standing.KEPT for one in standings(store, said, trade).values())
+    if trade.status in (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED):
+        return any(one.standing == Standing.KEPT for one in told.values())
+    if trade.status is not TradeStatus.MATCH_AGREED:
+        return False
+    result = find_standing(store, trade.id) if may_differ else None
+    parts = (result.block.differences, *(fund.differences for fund in result.funds)) if result else ()
+    differs = any(is_told_alone(one) for differences in parts for one in differences)
+    return differs or any(one.is_stuck for one in told.values())

@@ -10,10 +10,10 @@ from listed import LONG, contents, facts, indexed, listed, viewed
 from random_talk import Talk
 from scene import DAY
 
+from node.inspection.trade_summary import OPEN
 from node.trade_index import following, news
 from node.trade_index.file import INDEX_FILE
 from node.trade_index.index import TradeIndex
-from node.trade_index.trades import OPEN
 
 STEPS = 25
 

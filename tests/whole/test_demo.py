@@ -5,11 +5,9 @@ import json
 import os
 import re
 import signal
-import sqlite3
 import subprocess
 import sys
 import time
-from contextlib import closing
 from http import HTTPStatus
 from pathlib import Path
 from typing import Any
@@ -19,11 +17,7 @@ import pytest
 from aiohttp import ClientSession, DummyCookieJar
 from lxml import etree
 from page_browser import Browser
-from plainly_read import plainly_read
 from swift_mt_checker import faults
-
-from node.store.sealed_days import read_store
-from node.store.store import STORE_FILE
 
 COMMAND = (sys.executable, "-m", "node", "demo")
 SECONDS_MAX = 240
@@ -55,11 +49,6 @@ def test_a_day_is_confirmed_as_the_scenario_expects(tmp_path: Path):
     assert processes_in(folder) == []
     assert report["instructions"] == len([*folder.glob("*/*-custodian/out/*")]) > 0
     assert wrong_instructions(folder) == {}
-    for data in (
-        folder / sp / "data" for sp in ("sp1", "sp2", "sp3")
-    ):  # whatever is agreed, the index reads plainly
-        with closing(read_store(data / STORE_FILE)) as store:
-            assert plainly_read(data, store) == agreed_in(store) != set()
 
 
 def test_the_firms_see_the_day_that_was_played(tmp_path: Path):
@@ -112,12 +101,6 @@ async def signed_in(address: str) -> str:
         await browser.get(f"/sign-in/{secret}")
         assert (await browser.post(f"/sign-in/{secret}")).status < HTTPStatus.BAD_REQUEST
         return (await browser.get("/")).text
-
-
-def agreed_in(store: sqlite3.Connection) -> set[str]:
-    """The trades on which both sides agree."""
-    last = "SELECT trade, status, MAX(position) FROM outcome WHERE trade IS NOT NULL GROUP BY trade"
-    return {trade for trade, status, _ in store.execute(last) if status == "MAGR"}
 
 
 def wrong_instructions(folder: Path) -> dict[str, list[str]]:

@@ -11,6 +11,8 @@ from functools import partial
 from itertools import chain, cycle, islice
 from typing import Any, NamedTuple
 
+from canonical.result import result_id
+from node.history.trade_results import ResultHeader
 from node.store.store import Store, each
 
 TRADES_AT_ONCE = 2_000
@@ -49,10 +51,19 @@ class Original(NamedTuple):
             return text
 
         state = [(changed(key), kind, changed(value)) for key, kind, value in self.state]
-        told = [
-            (f"{ids[0]}{number:016x}", position, kind, ids[0], status, changed(text))
-            for number, (_, position, kind, _, status, text) in enumerate(self.told)
-        ]
+        told = []
+        for name, position, kind, _, status, text in self.told:
+            own = result_id(ResultHeader.model_validate_json(text).contract, position, ids[0])
+            told.append(
+                (
+                    own,
+                    position,
+                    kind,
+                    ids[0],
+                    status,
+                    changed(text.replace(name, "<id>")).replace("<id>", own),
+                )
+            )
         return state, told
 
 

@@ -1,0 +1,186 @@
+"""The one reader of trades: commands, API, page and index all take a trade's summary from here.
+
+It reads the store alone, so it needs neither the index nor a running node. A trade consists of one or two
+halves (what each side has sent), and has the id of the earlier one.
+"""
+
+import json
+import sqlite3
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import date
+from decimal import Decimal
+from typing import NamedTuple
+
+from canonical.contracts.facade import Half, Trade, Values, block_of, half_key, trade_key
+from canonical.message import Role
+from canonical.result import Result, Source, TradeStatus
+from canonical.trade import Side
+from node.contracts.results import UNKNOWN
+from node.history.own_names import own_names
+from node.history.trade_results import Progress, find_last, has_results, read_progress
+from node.store.store import each
+
+OPEN = (
+    TradeStatus.UNMATCHED,
+    TradeStatus.PENDING,
+    TradeStatus.MISMATCHED,
+    TradeStatus.DISQUALIFIED,
+    TradeStatus.CHANGE_REQUESTED,
+)
+"""The statuses in which somebody has yet to act. Of an unknown trade nobody can say so."""
+
+_RECORDS = "SELECT state.value FROM json_each(?) AS asked CROSS JOIN state ON state.key = asked.value"
+_DECIDED = (
+    "SELECT position, finality, contract FROM decided WHERE position IN (SELECT value FROM json_each(?))"
+)
+_COUNT_NO_LONE_FUNDS = ("matching/1:", "matching/2:")
+_UNMATCHED = Progress(TradeStatus.UNMATCHED, None, 0, 0)
+
+
+@dataclass(frozen=True, slots=True)
+class TradeSummary:
+    """A trade as lists show it."""
+
+    id: str
+    broker: str  # LEI
+    investor: str  # LEI
+    trade_date: date
+    settlement_date: date
+    side: Side
+    isin: str | None
+    japan_code: str | None
+    quantity: Decimal | None  # with price and currency: as the side that sent first states it
+    price: Decimal | None
+    currency: str | None
+    status: TradeStatus
+    spoke: frozenset[Role]  # the sides that have sent something
+    opened: int  # ledger position of the first message; of the last result where the trade is cancelled
+    changed: int | None  # ledger position of the last result
+    funds_matched: int
+    funds_total: int
+    broker_references: tuple[str, ...]  # of the messages in force
+    investor_references: tuple[str, ...]
+
+    @property
+    def is_open(self) -> bool:
+        """Whether somebody has yet to act."""
+        return self.status in OPEN
+
+
+class StoredTrade(NamedTuple):
+    """A trade's summary with its halves, the earlier one first. A cancelled trade has no halves."""
+
+    summary: TradeSummary
+    halves: tuple[Half, ...]
+
+
+def read_trade(connection: sqlite3.Connection, name: str, *, unreleased: bool = False) -> StoredTrade | None:
+    """Read the trade with this id as it was released; None if there is none.
+
+    unreleased: read it as this node has matched it, even if the other side's node has not confirmed that.
+    """
+    half = read_halves(connection, [name]).get(name)
+    if half is None:
+        last = find_last(connection, name, unreleased=unreleased)
+        return _summarize_cancelled(connection, last) if last is not None else None
+    halves = (half, *read_halves(connection, [half.other] if half.other else []).values())
+    if not unreleased:
+        return read_trades(connection, [halves])[0]
+    last = find_last(connection, name, unreleased=True)
+    progress = _read_own_progress(connection, name)._replace(changed=last.position if last else None)
+    return _summarize_all(connection, [halves], {name: progress})[0]
+
+
+def read_trades(connection: sqlite3.Connection, trades: Sequence[tuple[Half, ...]]) -> list[StoredTrade]:
+    """Read many trades at once as they were released, each given by its halves."""
+    return _summarize_all(connection, trades, read_progress(connection, (halves[0].id for halves in trades)))
+
+
+def read_halves(connection: sqlite3.Connection, names: Iterable[str]) -> dict[str, Half]:
+    """Return the halves with these ids that the matching state still holds."""
+    rows = each(connection, _RECORDS, json.dumps([half_key(name) for name in names]))
+    return {half.id: half for half in (Half.model_validate_json(text) for (text,) in rows)}
+
+
+def is_lost(connection: sqlite3.Connection, half: Half) -> bool:
+    """Return whether a trade's status is unknown because it rests on a destroyed day. half: its first."""
+    decided = each(connection, _DECIDED, json.dumps([half.opened]))
+    return not half.agreed and any(finality == UNKNOWN for _, finality, _ in decided)
+
+
+def _read_own_progress(connection: sqlite3.Connection, name: str) -> Progress:
+    """Return a trade's progress according to this node's matching state."""
+    for (text,) in each(connection, _RECORDS, json.dumps([trade_key(name)])):
+        trade = Trade.model_validate_json(text)
+        return Progress(trade.status, None, trade.matched, len(trade.funds))
+    return _UNMATCHED
+
+
+def _summarize_all(
+    connection: sqlite3.Connection, trades: Sequence[tuple[Half, ...]], progress: dict[str, Progress]
+) -> list[StoredTrade]:
+    positions = json.dumps([halves[0].opened for halves in trades])
+    openings = {position: rest for position, *rest in each(connection, _DECIDED, positions)}
+    found = []
+    for halves in trades:
+        first = halves[0]
+        now = progress.get(first.id) or _without_results(connection, first)
+        finality, contract = openings.get(first.opened, ("", None))
+        if finality == UNKNOWN and not first.agreed:
+            now = now._replace(status=TradeStatus.UNKNOWN)
+        if not now.funds_total and contract is not None and not contract.startswith(_COUNT_NO_LONE_FUNDS):
+            now = now._replace(funds_total=max((one.funds for one in first.statements), default=0))
+        sources = [statement.source for half in halves for statement in half.statements]
+        summary = _summarize(connection, first, now, sources, block_of(first) or {})
+        found.append(StoredTrade(summary, halves))
+    return found
+
+
+def _without_results(connection: sqlite3.Connection, first: Half) -> Progress:
+    """Return the progress of a trade without a released result.
+
+    An agreed trade loses its results if they name a side whose day is destroyed; it stays agreed.
+    """
+    if first.agreed and not has_results(connection, first.id):
+        return _read_own_progress(connection, first.id)._replace(status=TradeStatus.MATCH_AGREED)
+    return _UNMATCHED
+
+
+def _summarize_cancelled(connection: sqlite3.Connection, last: Result) -> StoredTrade:
+    progress = Progress(last.status, last.position, 0, 0)
+    return StoredTrade(_summarize(connection, last, progress, last.block.sources, {}), ())
+
+
+def _summarize(
+    connection: sqlite3.Connection,
+    origin: Half | Result,
+    progress: Progress,
+    sources: Sequence[Source],
+    block: Values,
+) -> TradeSummary:
+    name, opened = (origin.id, origin.opened) if isinstance(origin, Half) else (origin.trade, origin.position)
+    terms = origin.terms
+    brokers = [(one.reference, one.raw) for one in sources if one.author is Role.BROKER]
+    investors = [(one.reference, one.raw) for one in sources if one.author is Role.INVESTOR]
+    return TradeSummary(
+        id=name,
+        broker=origin.broker,
+        investor=origin.investor,
+        trade_date=terms.trade_date,
+        settlement_date=terms.settlement_date,
+        side=terms.side,
+        isin=terms.instrument.isin,
+        japan_code=terms.instrument.japan_code,
+        quantity=Decimal(block["quantity"]) if "quantity" in block else None,
+        price=Decimal(block["price"]) if "price" in block else None,
+        currency=block.get("currency"),
+        status=progress.status,
+        spoke=frozenset([source.author for source in sources]),
+        opened=opened,
+        changed=progress.changed,
+        funds_matched=progress.funds_matched,
+        funds_total=progress.funds_total,
+        broker_references=tuple(own_names(connection, name, Role.BROKER, brokers)),
+        investor_references=tuple(own_names(connection, name, Role.INVESTOR, investors)),
+    )
