@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from node.base import cbor
 from node.network.network_file import Network
@@ -86,17 +86,13 @@ class Source:
         """From here on, read as of one moment."""
         if not self._is_frozen:
             self.connection.execute("BEGIN")
-            self.one("SELECT COUNT(*) FROM chain")  # a transaction begins where it first reads
+            each(self.connection, "SELECT COUNT(*) FROM chain")  # a transaction begins where it first reads
             self._is_frozen = True
 
     @property
     def is_frozen(self) -> bool:
         """Whether it is read as of one moment."""
         return self._is_frozen
-
-    def one(self, query: str, *values: object) -> Any:
-        """The one value that a query gives."""
-        return self.connection.execute(query, values).fetchone()[0]
 
 
 @contextmanager

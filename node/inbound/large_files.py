@@ -69,7 +69,7 @@ class LargeFiles:
     async def _take(self, client: Client, large: LargeFile, section: Section, rows: int) -> None:
         last = section.rows_before + section.rows
         origin = f"{large.origin} rows {section.rows_before + 1}-{last}"
-        if self._store.read(partial(_is_stored, client=client.name, origin=origin)):
+        if self._store.read(partial(raw_table.find, client=client.name, origin=origin)) is not None:
             return
         while not self._accepts() or self._store.read(partial(_is_busy, client=client)):  # noqa: ASYNC110 - nobody tells what only the store knows
             await asyncio.sleep(LOOK_SECONDS)
@@ -89,10 +89,6 @@ def files_being_read(connection: sqlite3.Connection) -> list[FileProgress]:
     """How far large files are."""
     stored = settings_matching(connection, f"{_PROGRESS}*")
     return [FileProgress.model_validate_json(value) for value in stored.values()]
-
-
-def _is_stored(connection: sqlite3.Connection, client: str, origin: str) -> bool:
-    return raw_table.find(connection, client, origin) is not None
 
 
 def _is_busy(connection: sqlite3.Connection, client: Client) -> bool:

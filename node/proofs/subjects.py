@@ -41,7 +41,7 @@ def subjects(view: View, asked: str, ring: KeyRing | None) -> list[Subject]:
         return [Subject(int(number), _said(view, int(number)) or "")]
     if kind == "decision":
         return _words(view, number)
-    if (result := _result(view, asked)) is not None:
+    if isinstance(result := outcome_table.find(view.connection, asked), Result):
         found = {result.position: _said(view, result.position) or "", **_attested(view, ring, result)}
     else:
         traced = trace(view, asked)
@@ -63,12 +63,6 @@ def _words(view: View, prefix: str) -> list[Subject]:
         raise NotFoundError(str(error)) from error
     words = sorted((position, f"{by}: {in_words(found.act)}") for by, position in found.said.items())
     return [Subject(*one) for one in words]
-
-
-def _result(view: View, asked: str) -> Result | None:
-    """The result with this id."""
-    outcome = outcome_table.find(view.connection, asked)
-    return outcome if isinstance(outcome, Result) else None
 
 
 def _attested(view: View, ring: KeyRing | None, result: Result) -> dict[int, str]:

@@ -30,7 +30,7 @@ def without_rejected_references(
     rejected = {
         reference
         for reference in named
-        if not _stands(connection, reference, submission.sender)
+        if not is_known(connection, reference, submission.sender, accepted=True)
         and _fates(connection, client, reference, parser)
     }
     if not rejected:
@@ -42,17 +42,10 @@ def without_rejected_references(
     return submission.model_copy(update={"messages": messages})
 
 
-def is_known(connection: sqlite3.Connection, reference: str, sender: str) -> bool:
-    """Whether something with this reference is on the ledger, or on its way there."""
-    return said_table.has_reference(connection, reference, sender) or any(
-        waits_as(connection, reference, sender)
-    )
-
-
-def _stands(connection: sqlite3.Connection, reference: str, sender: str) -> bool:
-    """Whether something with this reference is on the ledger and was accepted there, or is on its way."""
-    is_accepted = said_table.has_reference(connection, reference, sender, accepted=True)
-    return is_accepted or any(waits_as(connection, reference, sender))
+def is_known(connection: sqlite3.Connection, reference: str, sender: str, *, accepted: bool = False) -> bool:
+    """Return whether a reference is on the ledger or on its way. accepted: and was not rejected there."""
+    is_ordered = said_table.has_reference(connection, reference, sender, accepted=accepted)
+    return is_ordered or any(waits_as(connection, reference, sender))
 
 
 def one_fund_of_block(
