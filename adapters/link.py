@@ -15,7 +15,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, BinaryIO, ClassVar, Protocol, runtime_checkable
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import BaseModel, ConfigDict, Field
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,7 +135,8 @@ class RefusedLogon(BaseModel):
     """A logon that came to nothing. reason: the cause, and what to do; nothing secret.
 
     client: whose session it was for, None where that cannot be told. peer: the other side's address.
-    at: the last time; times: how often in a row.
+    at: the last time; times: how often in a row. code, parameters: of the reason, if it is in the
+    message catalogue.
     """
 
     model_config = ConfigDict(frozen=True, extra="ignore")
@@ -145,6 +146,8 @@ class RefusedLogon(BaseModel):
     peer: str
     reason: str
     times: int = 1
+    code: str | None = None
+    parameters: dict[str, Any] = Field(default_factory=dict)
 
 
 @runtime_checkable

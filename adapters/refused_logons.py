@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 import structlog
 
 from adapters.link import RefusedLogon
+from adapters.messages import code_of
 
 KEPT_MAX = 20
 COUNTED_MAX = 1_000
@@ -46,7 +47,12 @@ class RefusedLogons:
         before = self._found.pop(about, None)
         times = before.times + 1 if before else 1
         self._found[about] = RefusedLogon(
-            at=datetime.now(UTC), client=refused.client, peer=peer, reason=refused.reason, times=times
+            at=datetime.now(UTC),
+            client=refused.client,
+            peer=peer,
+            reason=refused.reason,
+            times=times,
+            **code_of(refused.reason),
         )
         is_told = _is_power_of_two(times)
         if len(self._found) > COUNTED_MAX:

@@ -21,6 +21,7 @@ from zoneinfo import ZoneInfo
 import structlog
 from pydantic import ValidationError
 
+from adapters.messages import CodedText
 from node.audit.scrub import Follow, OpenBlock, ScrubFinding, ScrubReport, scrub
 from node.audit.scrub_following import following
 from node.base.private_file import write_private
@@ -52,7 +53,7 @@ async def scrub_nightly(settings: NodeSettings, network: Network, store: Store) 
         if not of_store:
             return  # node.backup.watching_files tells of the files, until they are back
         count, first = report.found - len(report.findings) + len(of_store), of_store[0].text
-        text = f"the nightly check found {count} faults in the archive: {first}; run `yakujo scrub`"
+        text = CodedText("alarm_scrub", count=count, first=first)
         await store.write(lambda connection: raise_alarm(connection, "scrub", text))
 
     await nightly(settings.data_folder, settings.scrub_at, ZoneInfo(network.time_zone), job, alarm)

@@ -10,6 +10,7 @@ from zoneinfo import ZoneInfo
 import structlog
 
 from adapters.errors import YakujoError
+from adapters.messages import CodedText
 from node.backup.sealing_days import FolderAwayError, seal_next
 from node.setup.data_folder import name_old_days
 from node.setup.settings import NodeSettings
@@ -51,6 +52,6 @@ async def seal_nightly(
             except FolderAwayError:
                 pass  # node.backup.watching_files tells of it, and it may be back in a minute
             except (YakujoError, OSError, sqlite3.Error) as error:
-                is_done, text = True, f"old days cannot be sealed, and stay in the store: {error}"
+                is_done, text = True, CodedText("alarm_sealing_failed", reason=error)
                 await store.write(partial(raise_alarm, key=ALARM, text=text))
         await asyncio.sleep(minute)

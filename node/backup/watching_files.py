@@ -15,6 +15,7 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
+from adapters.messages import CodedText
 from node.audit.nightly import read_report
 from node.backup.gently import Gently
 from node.backup.sealing_days import fault_of_folder
@@ -31,7 +32,8 @@ _MINUTE = 60.0
 async def watch_files(settings: NodeSettings, store: Store, *, minute: float = _MINUTE) -> None:
     """Raise an alarm while one is missing or damaged, and end it when all are well again."""
     await store.write(partial(name_old_days, settings=settings))
-    files, gently, told = _Files(settings), Gently(), None
+    files, gently = _Files(settings), Gently()
+    told: str | None = ""  # unlike any result, so that the first look always writes
     while True:
         found = await gently.run(partial(files.look, gently.pause))
         if found != told:
@@ -56,21 +58,20 @@ class _Files:
         self._wrong: dict[str, _Wrong] = {}
         self._scrubbed: datetime | None = None
 
-    def look(self, pause: Callable[[], None]) -> str:
-        """What is wrong, with what to do; empty where all is well."""
+    def look(self, pause: Callable[[], None]) -> CodedText | None:
+        """What is wrong, with what to do; None where all is well."""
         self._learn()
         path = self._settings.data_folder / STORE_FILE
         try:
             with closing(read_store(path)) as connection, closing(SealedDays(connection)) as days:
                 found = list(self._faults(days, pause))
         except (StoreError, sqlite3.Error) as error:
-            return f"nobody can tell whether the files of old days are whole: {error}"
+            return CodedText("alarm_old_files_unchecked", reason=error)
         if len(found) > 1:
-            return f"{len(found)} files of old days are missing or damaged. The first: {found[0]}"
-        if found:
-            return found[0]
+            return CodedText("alarm_old_files", count=len(found), first=found[0])
         wanted = self._settings.old_days
-        return fault_of_folder(wanted.folder) if wanted is not None else ""
+        fault = found[0] if found else wanted and fault_of_folder(wanted.folder)
+        return CodedText("alarm_old_file", reason=fault) if fault else None
 
     def _learn(self) -> None:
         """Take from the nightly scrub which files it has found damaged."""

@@ -16,6 +16,7 @@ import sqlite3
 from collections.abc import Collection, Iterator
 from typing import Any, NamedTuple
 
+from adapters.messages import CodedText
 from node.contracts.versions import Contract, Versions
 from node.network.act_votes import ActivateContract
 from node.network.act_words import short_contract
@@ -137,11 +138,15 @@ class Deferral:
             return
         self._told = found
         if chosen.contract is None:
-            raise_alarm(connection, STOPPED, stopped_text(chosen.since))
+            raise_alarm(connection, STOPPED, CodedText("alarm_matching_stopped", since=chosen.since))
         else:
             clear_alarm(connection, STOPPED)
         if missing is not None and missing.contract is not None:
-            raise_alarm(connection, MISSING, missing_text(missing.contract, missing.since))
+            version = short_contract(missing.contract)
+            text = CodedText(
+                "alarm_version_missing", version=version, since=missing.since, id=missing.contract
+            )
+            raise_alarm(connection, MISSING, text)
         else:
             clear_alarm(connection, MISSING)
 
@@ -169,43 +174,21 @@ def deferred_shreds(connection: sqlite3.Connection) -> frozenset[tuple[str, date
     return frozenset((lei, datetime.date.fromisoformat(day)) for lei, day in each(connection, query))
 
 
-def lacking_soon(history: ContractHistory, ids: Collection[str], size: int) -> Iterator[str]:
+def lacking_soon(history: ContractHistory, ids: Collection[str], size: int) -> Iterator[CodedText]:
     """What a person is told of contracts that were chosen for later, and are not among `ids`."""
     for chosen in history.all:
         if chosen.since > size and chosen.contract is not None and chosen.contract not in ids:
             name = short_contract(chosen.contract)
-            yield (
-                f"matching version {name} applies from entry {chosen.since} on, {chosen.since - size} "
-                "entries from now, and this release does not have it. Install a release that has it, or "
-                "this node decides nothing from there on"
+            yield CodedText(
+                "finding_version_soon", version=name, since=chosen.since, count=chosen.since - size
             )
 
 
-def lacking_if_decided(proposals: Proposals, ids: Collection[str]) -> Iterator[str]:
+def lacking_if_decided(proposals: Proposals, ids: Collection[str]) -> Iterator[CodedText]:
     """What a person is told of contracts that members vote on, and that are not among `ids`."""
     for proposal in proposals.open:
         if isinstance(proposal.act, ActivateContract) and proposal.act.contract not in ids:
-            yield (
-                f"members are voting on matching version {short_contract(proposal.act.contract)}, with "
-                f"{len(proposal.said)} of {proposal.needed} votes so far, and this release does not have "
-                "it. Install a release that has it before the vote ends, or this node decides nothing from "
-                "then on"
+            name = short_contract(proposal.act.contract)
+            yield CodedText(
+                "finding_version_vote", version=name, votes=len(proposal.said), needed=proposal.needed
             )
-
-
-def missing_text(contract: str, since: int) -> str:
-    """What a person is told of a contract that this node lacks."""
-    return (
-        f"this release lacks matching version {short_contract(contract)}, which applies from entry {since} "
-        "on. From there on this node decides nothing and does not answer clients; it keeps what they send. "
-        "Install a release that has this version and start it: it then decides what waits, in order. "
-        f"`yakujo decisions` shows which members have it. Its whole id is {contract}"
-    )
-
-
-def stopped_text(since: int) -> str:
-    """What a person is told of contracts that are stopped."""
-    return (
-        f"the members have stopped all matching: no node decides anything from entry {since} on, until they "
-        "activate a matching version. See `yakujo decisions`"
-    )

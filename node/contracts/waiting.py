@@ -4,6 +4,7 @@ import sqlite3
 from collections.abc import Iterator
 from enum import StrEnum
 
+from adapters.messages import CodedText
 from node.base.printed import PrintedModel
 from node.contracts.deferral import MISSING, STOPPED, lacking_if_decided, lacking_soon
 from node.contracts.versions import installed_contracts
@@ -11,7 +12,7 @@ from node.network.act_votes import ActivateContract
 from node.network.act_words import short_contract
 from node.register.contract_history import ContractHistory
 from node.register.register import Register
-from node.store.store import each
+from node.store.alarms import active_alarms
 
 
 class NodeState(StrEnum):
@@ -44,7 +45,7 @@ class ContractWait(PrintedModel):
 
 def contract_wait(connection: sqlite3.Connection, history: ContractHistory, size: int) -> ContractWait | None:
     """What a node with this store waits for, by its own last word; None where it decides what comes."""
-    raised = {key for (key,) in each(connection, "SELECT key FROM alarm WHERE cleared IS NULL")}
+    raised = {alarm.key for alarm in active_alarms(connection)}
     count, first = connection.execute(
         "SELECT COUNT(key_id), MIN(position) FROM deferred WHERE key_id IS NOT NULL"
     ).fetchone()
@@ -65,7 +66,7 @@ def state_of(waits: ContractWait | None, *, running: bool) -> NodeState:
     return NodeState.LACKS_CONTRACT if waits.contract is not None else NodeState.CONTRACTS_STOPPED
 
 
-def contract_findings(register: Register, size: int) -> Iterator[str]:
+def contract_findings(register: Register, size: int) -> Iterator[CodedText]:
     """What a person is told of contracts that were chosen for later, or are voted on."""
     later = any(chosen.since > size for chosen in register.contracts.all)
     if later or any(isinstance(proposal.act, ActivateContract) for proposal in register.proposals.open):

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from functools import partial
 
 from adapters.link import AlertLink, Link, WatchedLink
+from adapters.messages import CodedText
 from node.store.alarms import tell_alarms
 from node.store.store import Store
 
@@ -19,7 +20,11 @@ async def watch_links(links: Mapping[str, Link], store: Store) -> None:
     pause = SOON_SECONDS
     while True:
         watched = [link for link in links.values() if isinstance(link, WatchedLink)]
-        found = {f"{_ABOUT}{about}": text for link in watched for about, text in link.faults().items()}
+        found = {
+            f"{_ABOUT}{about}": CodedText("alarm_link", fault=text)
+            for link in watched
+            for about, text in link.faults().items()
+        }
         await store.write(partial(tell_alarms, about=_ABOUT, found=found))
         await _pause(links, pause)
         pause = LOOK_SECONDS

@@ -10,6 +10,7 @@ import sqlite3
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 
+from adapters.messages import CodedText
 from node.keys.keyring import KeyRing
 from node.keys.node_keys import NodeKeys
 from node.publishing.flights import BlockKey
@@ -51,36 +52,34 @@ def membership_faults(
 
 def _faults(
     settings: NodeSettings, register: Register, keys: NodeKeys, key: BlockKey
-) -> Iterator[tuple[str, str]]:
+) -> Iterator[tuple[str, CodedText]]:
     sp = settings.sp
     if not register.is_member(sp):
-        text = "this SP is no member: its node follows the ledger and publishes nothing until it is admitted"
-        yield "member", text
+        yield "member", CodedText("alarm_not_a_member")
         return
     if key.now() is None:
         yield "key", _strange_key(settings)
     served = register.served_by(sp)
     for client in settings.clients:
         if client.institution not in served:
-            text = f"client {client.name}: institution {client.institution} has not delegated to {sp}"
-            yield f"client/{client.name}", f"{text}. Ask it to delegate, or remove the client's file"
+            text = CodedText("alarm_not_delegated", client=client.name, lei=client.institution, sp=sp)
+            yield f"client/{client.name}", text
     for lei in sorted(served - set(keys.institutions)):
         yield f"keys/{lei}", _lacking_keys(settings, lei)
 
 
-def _lacking_keys(settings: NodeSettings, lei: str) -> str:
-    delegated = f"lacks the keys of {lei}, which has delegated to {settings.sp}"
-    if (settings.keys_folder / f"{lei}.key").is_file():  # made while the node ran
-        return f"the running node {delegated}. They are in {settings.keys_folder}: restart the node"
-    remedy = "Restore them, or ask the institution to sign a card with the keys that are there"
-    return f"{settings.keys_folder} {delegated}. {remedy}"
-
-
-def _strange_key(settings: NodeSettings) -> str:
-    return (
-        f"the signing key in {settings.keys_folder} is not the one that the members know for {settings.sp}. "
-        "Restore that one, or ask the members to vote for this one"
+def _lacking_keys(settings: NodeSettings, lei: str) -> CodedText:
+    is_there = (settings.keys_folder / f"{lei}.key").is_file()  # made while the node ran
+    return CodedText(
+        "alarm_keys_not_loaded" if is_there else "alarm_keys_missing",
+        lei=lei,
+        sp=settings.sp,
+        folder=settings.keys_folder,
     )
+
+
+def _strange_key(settings: NodeSettings) -> CodedText:
+    return CodedText("alarm_signing_key", folder=settings.keys_folder, sp=settings.sp)
 
 
 def _refuse_strange_key(settings: NodeSettings, register: Register, key: BlockKey) -> None:

@@ -7,6 +7,7 @@ from functools import partial
 
 import psutil
 
+from adapters.messages import CodedText
 from node.daemon.ports import ListeningPort, optional_ports
 from node.people.checks import page_faults
 from node.setup.settings import NodeSettings
@@ -30,13 +31,12 @@ async def watch_ports(current: Callable[[], NodeSettings], store: Store) -> None
         pause = LOOK_SECONDS
 
 
-def _unserved(settings: NodeSettings) -> dict[str, str]:
+def _unserved(settings: NodeSettings) -> dict[str, CodedText]:
     """Why the page or the metrics cannot be had, by what to tell it as."""
     found = {name: why for name, port in optional_ports(settings).items() if (why := _held(port))}
     if settings.page is not None and (faults := list(page_faults(settings.page))):
         found["page"] = "; ".join(faults)
-    names = {"page": "the page", "metrics": "the metrics"}
-    return {f"{_ABOUT}{name}": f"{names[name]} cannot be served: {why}" for name, why in found.items()}
+    return {f"{_ABOUT}{name}": CodedText(f"alarm_port_{name}", reason=why) for name, why in found.items()}
 
 
 def _held(port: ListeningPort) -> str:

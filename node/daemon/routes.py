@@ -18,6 +18,7 @@ from functools import partial
 import structlog
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
+from adapters.messages import CodedText
 from node.guard.look import missing_members
 from node.keys.node_keys import signing_public_key
 from node.nats.config import settings_problems
@@ -101,33 +102,29 @@ class Routes:
             await asyncio.sleep(ALONE_SECONDS)
             await store.write(partial(tell_alarms, about=_ABOUT, found=await self._alone()))
 
-    async def _alone(self) -> dict[str, str]:
+    async def _alone(self) -> dict[str, CodedText]:
         """What may keep the server from the others, by what it is about."""
         found = {f"{_ABOUT}/{address}": text for address, text in (await self._troubles()).items()}
         if self._encrypted and not self._is_member:
-            found[_ABOUT] = (
-                "The members' servers let this one in once a member has run `yakujo admit` for its card"
-            )
+            found[_ABOUT] = CodedText("alarm_not_admitted")
         missing = await missing_members(self._server.monitoring, self._names, self._settings.sp)
         if missing and not found:
-            found[_ABOUT] = (
-                f"this node waits, without a connection to {', '.join(missing)}: check that their nodes run, "
-                "and compare host, cluster_port and routes in node.toml with theirs"
-            )
+            found[_ABOUT] = CodedText("alarm_members_unreachable", members=", ".join(missing))
         return found
 
-    async def _troubles(self) -> dict[str, str]:
+    async def _troubles(self) -> dict[str, CodedText]:
         """Why this server cannot connect to others, by their addresses."""
         found = await asyncio.to_thread(route_troubles, self._server.settings)
         return {
-            address: f"no connection to the nats-server at {address}: {why}" for address, why in found.items()
+            address: CodedText("alarm_route_down", address=address, reason=why)
+            for address, why in found.items()
         }
 
     def take_over(self, settings: NodeSettings) -> None:
         """Do as these settings say from now on; `run` does within LOOK_SECONDS."""
         self._settings = settings
 
-    async def _follow(self, members: frozenset[str]) -> dict[str, str]:
+    async def _follow(self, members: frozenset[str]) -> dict[str, CodedText]:
         """Bring the server's files up to date; what a person should know, by what it is about."""
         wanted = are_encrypted(self._settings, self._network)
         changed = self._is_joining or members != self._members
@@ -143,11 +140,10 @@ class Routes:
                 self._is_read = self._server.read_again()
         except OSError as error:
             self._is_joining = True  # so that it is tried again
-            return {_ABOUT: f"the nats-server's certificate cannot be renewed: {error.strerror}"}
+            return {_ABOUT: CodedText("alarm_route_renewal", reason=error.strerror)}
         found = {f"{_ABOUT}/{address}": text for address, text in (await self._troubles()).items()}
         if clear := await self._in_clear():
-            text = f"the connections to the nats-servers of {', '.join(clear)} are not encrypted yet"
-            found[_ABOUT] = f"{text}: restart this node once all members have route_tls = true"
+            found[_ABOUT] = CodedText("alarm_routes_unencrypted", members=", ".join(clear))
         return found
 
     async def _renew(self) -> None:

@@ -14,6 +14,7 @@ from pathlib import Path
 from zoneinfo import ZoneInfo
 
 from adapters.errors import YakujoError
+from adapters.messages import CodedText
 from node.base.private_file import write_private
 
 _FILE = "backup-failed.json"
@@ -36,14 +37,11 @@ def noting(data_folder: Path) -> Iterator[None]:
         (data_folder / _FILE).unlink(missing_ok=True)
 
 
-def failure_of(data_folder: Path, time_zone: str) -> Iterator[str]:
+def failure_of(data_folder: Path, time_zone: str) -> Iterator[CodedText]:
     """When and why the last backup failed, and what to do; nothing where it did not."""
     try:
         told = json.loads((data_folder / _FILE).read_bytes())
         at = datetime.fromisoformat(told["at"]).astimezone(ZoneInfo(time_zone))
     except (OSError, ValueError, KeyError):
         return
-    yield (
-        f"the backup of {at:%Y-%m-%d %H:%M} {time_zone} has failed, and none was taken since: {told['why']}. "
-        "Correct this, and take one"
-    )
+    yield CodedText("finding_backup_failed", time=f"{at:%Y-%m-%d %H:%M} {time_zone}", reason=told["why"])

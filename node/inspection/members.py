@@ -5,6 +5,7 @@ import sqlite3
 from collections.abc import Iterator, Sequence
 from zoneinfo import ZoneInfo
 
+from adapters.messages import CodedText
 from node.base.printed import PrintedModel
 from node.ledger.block import archived_block
 from node.network.act import Joint
@@ -130,25 +131,24 @@ def time_standing(
     return TimeStanding(at=moment(told), lag_seconds=lag, held_back_by=behind, needed=needed, fast=others)
 
 
-def time_findings(standing: TimeStanding | None, time_zone: str) -> Iterator[str]:
+def describe_expiry(expiry: Expiry) -> CodedText:
+    """Say what expires, and what to do."""
+    code = "finding_delegation_expiring" if expiry.what == "delegation" else "finding_keys_expiring"
+    return CodedText(code, lei=expiry.institution, day=expiry.last_day)
+
+
+def time_findings(standing: TimeStanding | None, time_zone: str) -> Iterator[CodedText]:
     """What an operator must look at."""
     if standing is not None and standing.held_back_by:
         names = ", ".join(standing.held_back_by)
-        which = f"{standing.needed} of {names}" if len(standing.held_back_by) > standing.needed else names
+        which = (
+            CodedText("some_members", count=standing.needed, members=names)
+            if len(standing.held_back_by) > standing.needed
+            else names
+        )
         since = f"{standing.at.astimezone(ZoneInfo(time_zone)):%Y-%m-%d %H:%M} {time_zone}"
-        yield (
-            f"ledger time has not advanced since {since}, so no deadline passes. It waits for {which}: "
-            "offline, or with a slow clock, unless this machine's is fast. Ask them to correct that, or "
-            "vote to remove them"
-        )
+        yield CodedText("finding_ledger_time", since=since, members=which)
     if standing is not None and standing.fast:
-        yield (
-            f"the clock of {', '.join(standing.fast)} is ahead of this machine's: check the time "
-            "synchronisation of both"
-        )
+        yield CodedText("finding_member_clock", members=", ".join(standing.fast))
     if standing is not None and standing.lag_seconds < -AHEAD_SECONDS_MAX:
-        yield (
-            f"ledger time is {-standing.lag_seconds:.0f} seconds ahead of this node's clock: either this "
-            "clock is slow, or most members' clocks are fast. Check this machine's time synchronisation, "
-            "and ask the other members"
-        )
+        yield CodedText("finding_own_clock", seconds=round(-standing.lag_seconds))

@@ -9,11 +9,15 @@ import sqlite3
 import time
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
+from itertools import chain
 from pathlib import Path
 from typing import Any
 from zoneinfo import ZoneInfo
 
+from pydantic import Field
+
 from adapters.link import RefusedLogon, SessionStatus
+from adapters.messages import CodedText, code_of
 from canonical.result import Awaited
 from node.audit.nightly import read_report
 from node.audit.scrub import ScrubReport
@@ -29,6 +33,7 @@ from node.inspection.members import (
     MemberStanding,
     TimeStanding,
     agreed_size,
+    describe_expiry,
     expiries,
     members,
     open_votes,
@@ -44,6 +49,7 @@ from node.publishing.under_way import under_way
 from node.register.ledger_time import moment
 from node.replica.replica import head
 from node.setup.data_folder import is_brought_back, is_running
+from node.store.alarms import active_alarms
 from node.store.delivery_table import HELD_BACK
 from node.store.part_table import waiting_since
 from node.store.store import STORE_FILE, each, setting
@@ -69,18 +75,26 @@ class Queue(PrintedModel):
     known: bool = True
 
     @property
-    def remedy(self) -> str:
+    def remedy(self) -> CodedText:
         """What to do where they wait for long."""
-        if self.known:
-            return "check that the client can be reached"
-        return "no client has this name any more. Put its file back into clients/ until it has them"
+        return CodedText("remedy_client_unreachable" if self.known else "remedy_client_removed")
 
 
-class Alarm(PrintedModel):
+class StatusFinding(PrintedModel):
+    """Something that needs attention. text: in English.
+
+    code, parameters: of the text in the message catalogue. An alarm that an earlier release raised has none.
+    """
+
+    text: str
+    code: str | None = None
+    parameters: dict[str, Any] = Field(default_factory=dict)
+
+
+class Alarm(StatusFinding):
     """What a person must look at, since `raised`."""
 
     about: str
-    text: str
     raised: datetime
 
 
@@ -109,7 +123,7 @@ class NodeStatus(PrintedModel):
     without_sender: messages of open trades of which it is not known any more which client has sent them.
     state: in one word; waits: for which contract. votes: proposals on which this member has not voted, in
     words, each with its id. findings: what a person should look at; empty when all is
-    well.
+    well. coded_findings: the same with their codes.
     """
 
     sp: str
@@ -150,6 +164,7 @@ class NodeStatus(PrintedModel):
     awaiting_trust_bank: int = 0
     without_sender: int = 0
     findings: tuple[str, ...]
+    coded_findings: tuple[StatusFinding, ...] = ()
 
 
 def status_of(view: View, wrong_files: Sequence[str] = (), *, is_brief: bool = False) -> NodeStatus:
@@ -165,6 +180,14 @@ def status_of(view: View, wrong_files: Sequence[str] = (), *, is_brief: bool = F
     waits, expiring = contract_wait(connection, register.contracts, at.size), _expiring(view)
     standing, alarms = members(connection, register, at.size), _alarms(connection)
     counted = _NOTHING_COUNTED if is_brief else _counted(view)
+    findings = (
+        *map(_finding, _pulse_findings(view, pulse, running=running)),
+        *map(_finding, _settings_findings(view, pulse, wrong_files, running=running)),
+        *(StatusFinding(text=one.text, code=one.code, parameters=one.parameters) for one in alarms),
+        *map(_finding, chain(time_findings(clock, view.network.time_zone), map(describe_expiry, expiring))),
+        *map(_finding, chain(contract_findings(register, at.size), _store_findings(view, queues))),
+        *map(_finding, _waiting_findings(view, counted.get("without_sender", 0))),
+    )
     return NodeStatus(
         sp=view.settings.sp,
         network=setting(connection, "network") or view.network.id.hex(),
@@ -191,16 +214,8 @@ def status_of(view: View, wrong_files: Sequence[str] = (), *, is_brief: bool = F
         files=tuple(files_being_read(connection)),
         **_of_heartbeat(pulse),
         **counted,
-        findings=(
-            *_pulse_findings(view, pulse, running=running),
-            *_settings_findings(view, pulse, wrong_files, running=running),
-            *(alarm.text for alarm in alarms),
-            *time_findings(clock, view.network.time_zone),
-            *_expiry_findings(expiring),
-            *contract_findings(register, at.size),
-            *_store_findings(view, queues),
-            *_waiting_findings(view, counted.get("without_sender", 0)),
-        ),
+        findings=tuple(one.text for one in findings),
+        coded_findings=findings,
     )
 
 
@@ -250,8 +265,16 @@ def _of_heartbeat(pulse: Heartbeat | None) -> dict[str, Any]:
 
 
 def _alarms(connection: sqlite3.Connection) -> tuple[Alarm, ...]:
-    rows = each(connection, "SELECT key, text, raised FROM alarm WHERE cleared IS NULL ORDER BY raised")
-    return tuple(Alarm(about=row[0], text=row[1], raised=moment(row[2])) for row in rows)
+    return tuple(
+        Alarm(
+            about=one.key, text=one.text, raised=moment(one.raised), code=one.code, parameters=one.parameters
+        )
+        for one in active_alarms(connection)
+    )
+
+
+def _finding(text: CodedText) -> StatusFinding:
+    return StatusFinding(text=text, **code_of(text))
 
 
 def _disk(folder: Path) -> Disk:
@@ -295,72 +318,64 @@ def _queues_of(view: View, *, is_brief: bool) -> tuple[Queue, ...]:
     return tuple(one.model_copy(update={"known": one.client in names}) for one in found)
 
 
-def _pulse_findings(view: View, pulse: Heartbeat | None, *, running: bool) -> Iterator[str]:
+def _pulse_findings(view: View, pulse: Heartbeat | None, *, running: bool) -> Iterator[CodedText]:
     settings = view.settings
     if not running and is_brought_back(settings.data_folder):
         first = "restore" if len(view.register.now.members) > 1 else "rebuild"  # alone, nobody has the rest
-        yield f"the node does not run, and comes from a backup: run `yakujo {first}` before `yakujo run`"
+        yield CodedText("finding_from_backup", command=first)
     elif not running:
-        yield "the node does not run: start it with `yakujo run`"
+        yield CodedText("finding_not_running")
     elif pulse is not None and (silent := time.time() - pulse.written) > SILENT_SECONDS_MAX:
         free = shutil.disk_usage(settings.data_folder).free
         if free < settings.disk.low_bytes:  # that is why
-            room = f"{free / 1_000_000:.0f} MB free, and the node takes nothing: make room, and it goes on"
-            yield f"the disk of {settings.data_folder} has {room}"
+            yield CodedText(
+                "finding_disk_full", folder=settings.data_folder, megabytes=round(free / 1_000_000)
+            )
         else:
-            yield f"the node has written no heartbeat for {silent:.0f} seconds: look at its log"
+            yield CodedText("finding_no_heartbeat", seconds=round(silent))
     guard = pulse.guard if pulse else None
     if guard is not None and guard.word in GRAVE:
-        yield f"the watchdog of the nats-server: {guard.word.value}: {guard.text}"
+        yield CodedText("finding_watchdog", state=guard.word.value, reason=guard.text)
 
 
 def _settings_findings(
     view: View, pulse: Heartbeat | None, wrong_files: Sequence[str], *, running: bool
-) -> Iterator[str]:
+) -> Iterator[CodedText]:
     """What is wrong with them, and what the running node does not know of them or does not follow yet."""
-    yield from wrong_files
+    yield from (CodedText("finding_wrong_file", reason=one) for one in wrong_files)
     if wrong_files:
-        yield (
-            "the node goes on with the settings that it took over last: correct these files, and run "
-            "`yakujo reload`"
-            if running
-            else "the node does not start with these files: correct them first"
-        )
+        yield CodedText("finding_wrong_files_running" if running else "finding_wrong_files_stopped")
     node = known_settings(view.settings.data_folder)
     if pulse is None or node is None or node.pid != pulse.pid:
         return
     now = contents(view.settings)
     changed = sorted({Path(file).name for file, _ in now.items() ^ node.files.items()})
     if changed and not wrong_files:
-        names = ", ".join(changed[:_NAMES_TOLD])
-        yield f"settings differ from those in effect ({names}): run `yakujo reload`"
-    yield from node.needs_restart
+        yield CodedText("finding_needs_reload", files=", ".join(changed[:_NAMES_TOLD]))
+    yield from (CodedText("finding_needs_restart", reason=one) for one in node.needs_restart)
 
 
-def _expiry_findings(expiring: tuple[Expiry, ...]) -> Iterator[str]:
-    for one in expiring:
-        yield f"the {one.what} of {one.institution} end on {one.last_day}: have them renewed"
-
-
-def _store_findings(view: View, queues: tuple[Queue, ...]) -> Iterator[str]:
+def _store_findings(view: View, queues: tuple[Queue, ...]) -> Iterator[CodedText]:
     connection, now = view.connection, datetime.now(UTC)
     yield from failure_of(view.settings.data_folder, view.network.time_zone)
     row = connection.execute("SELECT MIN(received) FROM raw WHERE state = 'stored'").fetchone()
     if row[0] is not None and (waits := (now - moment(row[0])).total_seconds()) > UNREAD_SECONDS_MAX:
-        yield f"a message has waited {waits:.0f} seconds to be read: look at the node's log"
+        yield CodedText("finding_unread", seconds=round(waits))
     if unwritten := _by(connection, "SELECT client, COUNT(*) FROM unwritten GROUP BY client"):
-        yield (
-            f"{sum(unwritten.values())} answers to {', '.join(unwritten)} cannot be written in their formats:"
-            " see the table `unwritten` in the store"
-        )
+        yield CodedText("finding_unwritten", count=sum(unwritten.values()), clients=", ".join(unwritten))
     for queue in queues:
         waits = (now - queue.oldest).total_seconds() if queue.oldest else 0.0
         if waits > UNDELIVERED_SECONDS_MAX:
-            count = f"{queue.waiting} deliveries wait" if queue.waiting > 1 else "a delivery waits"
-            yield f"{count} for {queue.client}, the oldest for {waits / 60:.0f} minutes: {queue.remedy}"
+            yield CodedText(
+                "finding_undelivered",
+                count=queue.waiting,
+                client=queue.client,
+                minutes=round(waits / 60),
+                remedy=queue.remedy,
+            )
 
 
-def _waiting_findings(view: View, without_sender: int) -> Iterator[str]:
+def _waiting_findings(view: View, without_sender: int) -> Iterator[CodedText]:
     """Trades of which a client has not sent all messages, once it has heard so, or is not known any more."""
     now, waiting = datetime.now(UTC), waiting_since(view.connection)
     for client in view.settings.clients:
@@ -370,21 +385,17 @@ def _waiting_findings(view: View, without_sender: int) -> Iterator[str]:
         }
         if late:
             key, at = min(late.items(), key=lambda one: one[1])
-            more = f" and {len(late) - 1} other trades" if len(late) > 1 else ""
-            yield (
-                f"{client.name} has not sent all messages of {key}{more}, and none for "
-                f"{(now - at).total_seconds() / 60:.0f} minutes: it has been told what is missing"
+            minutes, count = round((now - at).total_seconds() / 60), len(late)
+            yield CodedText(
+                "finding_incomplete",
+                client=client.name,
+                reference=key,
+                count=count,
+                others=count - 1,
+                minutes=minutes,
             )
     if without_sender:
-        whose = (
-            "a message of an open trade"
-            if without_sender == 1
-            else f"{without_sender} messages of open trades"
-        )
-        yield (
-            f"the store was lost that knew which client has sent {whose}: all clients of the institution "
-            "hear the results. Tell them that these may be about messages of another one"
-        )
+        yield CodedText("finding_sender_unknown", count=without_sender)
 
 
 def _count(connection: sqlite3.Connection, what: str) -> int:

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from zoneinfo import ZoneInfo
 
+from adapters.messages import CodedText
 from canonical.contracts.facade import TRADED_BEGIN, TradedIn
 from node.network.network_file import Network
 from node.register.in_market import Clock, clock_in
@@ -35,9 +36,11 @@ class ClientHabits:
         self._traded: tuple[datetime.date, dict[str, set[str]]] = datetime.date.min, {}
         self._in_market: dict[str, _Habits] = {}
 
-    def silent(self, settings: NodeSettings, network: Network, now: datetime.datetime) -> dict[str, str]:
+    def silent(
+        self, settings: NodeSettings, network: Network, now: datetime.datetime
+    ) -> dict[str, CodedText]:
         """What to tell, by what it is about. now: by the network's clock."""
-        found = dict[str, str]()
+        found = dict[str, CodedText]()
         with closing(read_store(settings.data_folder / STORE_FILE)) as connection:
             if network.markets and self._traded[0] != now.date():
                 self._traded = now.date(), _traded(connection, now.date() - datetime.timedelta(DAYS_BACK))
@@ -109,11 +112,12 @@ class _Habits:
         return frozenset(self._spoke)
 
 
-def _told(clock: Clock, silent: dict[str, datetime.datetime]) -> dict[str, str]:
+def _told(clock: Clock, silent: dict[str, datetime.datetime]) -> dict[str, CodedText]:
     where = f" ({clock.name})" if clock.name else ""
     return {
-        f"client silent/{name}": f"client {name} has not sent anything today. On each of the last {DAYS} "
-        f"days it had by {at:%H:%M}{where}: ask whether it has traded, and check its connection"
+        f"client silent/{name}": CodedText(
+            "alarm_client_silent", client=name, days=DAYS, time=f"{at:%H:%M}{where}"
+        )
         for name, at in silent.items()
     }
 

@@ -6,7 +6,9 @@ Most are alarms that the store keeps. The others follow from how the node is.
 from collections.abc import Iterator
 from datetime import UTC, datetime
 
+from adapters.messages import CodedText, code_of
 from node.guard.state import GRAVE, Condition
+from node.inspection.members import describe_expiry
 from node.inspection.status import UNDELIVERED_SECONDS_MAX, Alarm, NodeStatus
 
 KINDS = (
@@ -60,26 +62,29 @@ def _of_guard(status: NodeStatus) -> Iterator[Alarm]:
     guard = status.guard
     if guard is not None and guard.word in GRAVE:
         about = "disk" if guard.word is Condition.DISK_LOW else "watchdog"
-        yield Alarm(about=about, text=guard.text, raised=datetime.fromtimestamp(guard.since, UTC))
+        text = CodedText("alarm_watchdog", reason=guard.text)
+        yield _alarm(about, text, datetime.fromtimestamp(guard.since, UTC))
 
 
 def _of_expiry(status: NodeStatus) -> Iterator[Alarm]:
     for one in status.expiring:
-        text = f"the {one.what} of {one.institution} end on {one.last_day}: have them renewed"
-        yield Alarm(about=f"expiring/{one.institution}/{one.what}", text=text, raised=datetime.now(UTC))
+        yield _alarm(f"expiring/{one.institution}/{one.what}", describe_expiry(one), datetime.now(UTC))
 
 
 def _of_clients(status: NodeStatus) -> Iterator[Alarm]:
     now = datetime.now(UTC)
     for queue in status.deliveries:
         if queue.oldest is not None and (now - queue.oldest).total_seconds() > UNDELIVERED_SECONDS_MAX:
-            text = f"{queue.client} has not taken its answers for {UNDELIVERED_SECONDS_MAX / 60:.0f} minutes"
-            about = f"undelivered/{queue.client}"
-            yield Alarm(about=about, text=f"{text}: {queue.remedy}", raised=queue.oldest)
+            minutes = round(UNDELIVERED_SECONDS_MAX / 60)
+            text = CodedText("alarm_undelivered", client=queue.client, minutes=minutes, remedy=queue.remedy)
+            yield _alarm(f"undelivered/{queue.client}", text, queue.oldest)
 
 
 def _of_time(status: NodeStatus) -> Iterator[Alarm]:
     if status.time is not None and status.time.held_back_by:
-        names = ", ".join(status.time.held_back_by)
-        text = f"ledger time does not advance, so no deadline passes. It waits for {names}"
-        yield Alarm(about="ledger time", text=text, raised=status.time.at)
+        text = CodedText("alarm_ledger_time", members=", ".join(status.time.held_back_by))
+        yield _alarm("ledger time", text, status.time.at)
+
+
+def _alarm(about: str, text: CodedText, raised: datetime) -> Alarm:
+    return Alarm(about=about, text=text, raised=raised, **code_of(text))

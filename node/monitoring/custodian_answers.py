@@ -5,6 +5,7 @@ import sqlite3
 from collections.abc import Iterable
 from typing import Final
 
+from adapters.messages import CodedText
 from node.setup.settings import ClientSettings
 from node.store.store import each
 
@@ -16,14 +17,11 @@ _IN_VAIN = """
 
 def answers_in_vain(
     connection: sqlite3.Connection, clients: Iterable[ClientSettings], now: int
-) -> dict[str, str]:
+) -> dict[str, CodedText]:
     """What to tell, by what it is about. now: in microseconds since 1970, UTC."""
     custodians = [client.name for client in clients if client.instructions]
     since = now - HOURS_TOLD * 3_600_000_000
     return {
-        f"custodian answer/{name}": (
-            f"{name} has answered about an instruction that is not known here, or what cannot be read: see"
-            f" `yakujo refused --client {name}`. It gets no rejection: have the institution ask it"
-        )
+        f"custodian answer/{name}": CodedText("alarm_custodian_answer", client=name)
         for (name,) in (each(connection, _IN_VAIN, since, json.dumps(custodians)) if custodians else ())
     }

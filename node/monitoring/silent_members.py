@@ -8,6 +8,7 @@ import sqlite3
 from collections.abc import Callable, Collection, Iterable
 from typing import NamedTuple
 
+from adapters.messages import CodedText
 from node.base import cbor
 from node.ledger.ledger import Ledger, LedgerUnavailableError
 from node.replica.checkpoints import signed_size
@@ -55,7 +56,7 @@ class SilentMembers:
         away: Collection[str],
         shown: str,
         seconds_max: float,
-    ) -> dict[str, str]:
+    ) -> dict[str, CodedText]:
         """What to tell, by what it is about. away: who does not answer. shown: the time now, for people.
 
         Whoever was told before stays told until it is back, also after this node was started again.
@@ -70,12 +71,9 @@ class SilentMembers:
                 self._silent[sp] = known if known and goes_on else _Silence(traffic, now, shown)
         abouts = {f"member silent/{sp}": (sp, silence) for sp, silence in self._silent.items()}
         return {
-            about: _text(sp, silence.shown, is_away=sp in away)
+            about: CodedText(
+                "alarm_member_away" if sp in away else "alarm_member_not_signing", sp=sp, since=silence.shown
+            )
             for about, (sp, silence) in abouts.items()
             if now - silence.since > seconds_max or is_raised(connection, about)
         }
-
-
-def _text(sp: str, since: str, *, is_away: bool) -> str:
-    does = "answered" if is_away else "signed what the other members publish"
-    return f"{sp} has not {does} since {since}: its node or the connection to it is down. Ask its operator"

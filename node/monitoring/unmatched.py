@@ -5,6 +5,7 @@ import sqlite3
 from collections.abc import Iterator, Sequence
 from zoneinfo import ZoneInfo
 
+from adapters.messages import CodedText
 from canonical.contracts.facade import TradedIn, relationship, traded_key
 from node.contracts.versions import Contract
 from node.register.in_market import clock_in, deadlines_in
@@ -19,7 +20,7 @@ _DAY = datetime.timedelta(days=1)
 
 def unmatched(
     connection: sqlite3.Connection, handlers: Handlers, now: datetime.datetime, before: datetime.timedelta
-) -> dict[str, str]:
+) -> dict[str, CodedText]:
     """What to tell, by what it is about. now: by the network's clock. before: how long before a deadline."""
     contract = handlers.deferral.contract(entries_archived(connection))
     now = now.replace(tzinfo=ZoneInfo(handlers.register.now.time_zone))
@@ -32,7 +33,7 @@ def _near(
     contract: Contract,
     now: datetime.datetime,
     before: datetime.timedelta,
-) -> Iterator[tuple[str, str]]:
+) -> Iterator[tuple[str, CodedText]]:
     """What was told stays until nothing of it is open; what is new has its deadline ahead."""
     register, position = handlers.register, entries_archived(connection)
     found: list[tuple[datetime.date, str, str]] = []
@@ -49,10 +50,11 @@ def _near(
     for day, broker, investor in found:
         known = register.now.by_lei
         names = [known[lei].name if lei in known else lei for lei in (broker, investor)]
-        told = f"trades of {day} between {' and '.join(names)} are open"
+        deadline = ""
         if not register.agreed.missing(broker, investor):
-            told += _deadline(_deadlines(connection, register, (broker, investor), day, position), now)
-        yield _about(broker, investor, day), f"{told}: see `yakujo trades`, and ask both"
+            deadline = _deadline(_deadlines(connection, register, (broker, investor), day, position), now)
+        text = CodedText("alarm_unmatched", day=day, broker=names[0], investor=names[1], deadline=deadline)
+        yield _about(broker, investor, day), text
 
 
 def _deadlines(
@@ -79,8 +81,8 @@ def _deadline(times: Sequence[tuple[datetime.datetime, str]], now: datetime.date
     """The next deadline of a trade date, or that the last one has passed."""
     ahead = [told for at, told in times if at > now]
     if ahead:
-        return f", and their deadline is at {ahead[0]}"
-    return f", and their deadline at {times[-1][1]} has passed" if times else ""
+        return CodedText("deadline_ahead", time=ahead[0])
+    return CodedText("deadline_passed", time=times[-1][1]) if times else ""
 
 
 def _open_days(

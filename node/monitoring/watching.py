@@ -9,6 +9,7 @@ from typing import Final
 
 import structlog
 
+from adapters.messages import CodedText
 from node.ledger.ledger import Ledger
 from node.monitoring.certificates import certificate_faults
 from node.monitoring.client_habits import ClientHabits
@@ -18,9 +19,9 @@ from node.monitoring.unmatched import unmatched
 from node.register.ledger_time import Clock, on_the_clock
 from node.replica.application import Handlers
 from node.setup.settings import NodeSettings
-from node.store.alarms import clear_alarm, raise_alarm, reword_alarm
+from node.store.alarms import active_alarms, clear_alarm, raise_alarm, reword_alarm
 from node.store.file import StoreError
-from node.store.store import Store, each
+from node.store.store import Store
 
 _KINDS: Final = ("unmatched", "client silent", "custodian answer", "member silent", "certificate")
 
@@ -75,7 +76,7 @@ class Watch:
         connection: sqlite3.Connection,
         now: datetime.datetime,
         settings: NodeSettings,
-        known: Mapping[str, str],
+        known: Mapping[str, CodedText],
         away: Collection[str],
     ) -> None:
         alarms, register = settings.alarms, self._handlers.register.now
@@ -92,15 +93,14 @@ class Watch:
             _keep(connection, kind, {about: text for about, text in found.items() if about.startswith(kind)})
 
 
-def _keep(connection: sqlite3.Connection, kind: str, found: Mapping[str, str]) -> None:
+def _keep(connection: sqlite3.Connection, kind: str, found: Mapping[str, CodedText]) -> None:
     """Raise what is new and end what is over.
 
     What goes on keeps the words that it was told in, but for the deadline of open trades: that passes.
     """
-    raised = each(connection, "SELECT key FROM alarm WHERE cleared IS NULL AND key GLOB ?", f"{kind}/*")
-    for (about,) in raised:
-        if about not in found:
-            clear_alarm(connection, about)
+    for alarm in active_alarms(connection, f"{kind}/"):
+        if alarm.key not in found:
+            clear_alarm(connection, alarm.key)
     for about, text in found.items():
         raise_alarm(connection, about, text)
         if kind == "unmatched":

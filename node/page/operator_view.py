@@ -14,6 +14,7 @@ from zoneinfo import ZoneInfo
 
 from adapters.link import SessionStatus
 from adapters.links.http.call import Call, asked_in
+from adapters.messages import translate
 from canonical.problems import Problem
 from node.base.printed import PrintedModel
 from node.clients.reading_rights import Right, Rights
@@ -23,7 +24,6 @@ from node.inspection.refused import refused_messages
 from node.inspection.status import NodeStatus, Queue, status_of
 from node.inspection.view import View as Store
 from node.inspection.wrong_files import wrong_files
-from node.page.findings import in_japanese
 from node.page.sources import Sources
 from node.page.views import Reader, Shown, View
 from node.setup.settings import NodeSettings, SettingsError, load_readable
@@ -117,9 +117,7 @@ async def _node(sources: Sources, call: Call, reader: Reader) -> Shown:
     found = await sources.ask_together("node", partial(node_page, at))
     refused = await sources.ask(partial(_refused_lines, leave_of(reader.rights), Asked()))
     latest = tuple(islice(_by_file(refused), REFUSED_FIRST))
-    return Shown(
-        "node.html", {"page": found, "refused": latest, "zone": found.zone, "in_japanese": in_japanese}
-    )
+    return Shown("node.html", {"page": found, "refused": latest, "zone": found.zone, "translate": translate})
 
 
 async def _refused(sources: Sources, call: Call, reader: Reader) -> Shown:

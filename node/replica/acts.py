@@ -5,6 +5,7 @@ import sqlite3
 
 import structlog
 
+from adapters.messages import CodedText
 from node.base.few_lines import FewLines
 from node.contracts.deferral import Deferral
 from node.contracts.versions import Contract
@@ -111,13 +112,10 @@ class Governance:
         """Tell people where this node has judged a relationship, and cannot from here on."""
         sides = (act.broker, act.investor)
         if self._secrets.is_complete(*sides) and not self._register.agreed.is_known(act):
-            raise_alarm(
-                connection,
-                rules_alarm(*sides),
-                f"{act.broker} and {act.investor} have agreed on rules, version {act.version}, that this "
-                "node cannot read, so it decides none of their trades. Ask another SP of theirs to grant "
-                "access to the rules with `yakujo keys grant`",
+            text = CodedText(
+                "alarm_rules_unreadable", broker=act.broker, investor=act.investor, version=act.version
             )
+            raise_alarm(connection, rules_alarm(*sides), text)
 
     def _retire_all(self, connection: sqlite3.Connection, sp: str, position: int) -> None:
         """What a member that left at a position could read is sealed with no more."""

@@ -9,6 +9,7 @@ import time
 
 import structlog
 
+from adapters.messages import CodedText
 from node.base.few_lines import FewLines
 from node.ledger.checkpoint import (
     Checkpoint,
@@ -73,11 +74,7 @@ class Checkpoints:
             "INSERT INTO checkpoint VALUES (?, ?, ?, ?, ?)", (position, sp, said.size, signed, agrees)
         )
         if not agrees:
-            text = (
-                f"{sp} has signed a ledger that differs from this node's at size {said.size}, so no results "
-                f"are released. Its checkpoint is entry {position}. Compare the ledgers with its operator; "
-                "see `yakujo audit`"
-            )
+            text = CodedText("alarm_diverged", sp=sp, size=said.size, position=position)
             raise_alarm(connection, f"diverged/{sp}", text)
         elif is_raised(connection, f"diverged/{sp}") and self._covers_differences(connection, sp, said.size):
             clear_alarm(connection, f"diverged/{sp}")

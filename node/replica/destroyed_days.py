@@ -6,6 +6,7 @@ from contextlib import suppress
 
 import structlog
 
+from adapters.messages import CodedText
 from canonical.encoding import from_canonical_bytes
 from node.contracts.entry_judgements import ENTRY_JUDGEMENTS, EntryJudgement, EntryJudgements, differing
 from node.ledger.entry import EntryKind
@@ -95,8 +96,4 @@ class JudgementsOfDestroyedDays:
 
 
 def _contradict(connection: sqlite3.Connection, about: int, sp: str) -> None:
-    text = (
-        f"entry {about}: {sp} says otherwise than others how it was judged before a day was destroyed. Nodes "
-        "that are restored cannot tell how its trade stands. Ask its operators"
-    )
-    raise_alarm(connection, f"standing/{about}", text)
+    raise_alarm(connection, f"standing/{about}", CodedText("alarm_standing", position=about, sp=sp))

@@ -13,10 +13,12 @@ from functools import partial
 
 import structlog
 
+from adapters.messages import CodedText
 from node.base import cbor
 from node.ledger.ledger import Ledger, LedgerUnavailableError
 from node.ledger.tree import subtree_hash
 from node.replica.replica import head
+from node.store.alarms import active_alarms, reword_alarm
 from node.store.store import Store, each
 
 LOOK_SECONDS = 2.0
@@ -103,21 +105,17 @@ def _to_find(connection: sqlite3.Connection) -> list[tuple[str, int]]:
         connection,
         "SELECT sp, MIN(size) FROM alarm"
         " CROSS JOIN checkpoint ON sp = substr(alarm.key, length('diverged/') + 1)"
-        " WHERE alarm.key GLOB 'diverged/*' AND cleared IS NULL AND text NOT LIKE '%differing entry%'"
-        " AND agrees = 0 GROUP BY sp",
+        " WHERE alarm.key GLOB 'diverged/*' AND cleared IS NULL AND agrees = 0"
+        " AND IFNULL(code = 'alarm_diverged', text NOT LIKE '%differing entry%') GROUP BY sp",
     )
 
 
 def _tell(connection: sqlite3.Connection, sp: str, position: int | None) -> None:
-    where = (
-        f"the first differing entry is {position}"
-        if position is not None
-        else (
-            "no differing entry was found: the entries are the same, but the state computed from them differs"
-        )
-    )
-    connection.execute(
-        "UPDATE alarm SET text = text || '; ' || ? WHERE key = ? AND cleared IS NULL",
-        (where, f"diverged/{sp}"),
-    )
-    log.error("alarm", about=f"diverged/{sp}", text=where)
+    """Add the first differing position to an SP's alarm."""
+    key, code = f"diverged/{sp}", "alarm_diverged_state" if position is None else "alarm_diverged_at"
+    for alarm in active_alarms(connection, key):
+        if alarm.key == key:
+            before = CodedText(alarm.code, **alarm.parameters) if alarm.code else alarm.text
+            text = CodedText(code, alarm=before, position=position)
+            reword_alarm(connection, key, text)
+            log.error("alarm", about=key, text=str(text))

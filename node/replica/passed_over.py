@@ -10,6 +10,7 @@ import sqlite3
 import structlog
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
+from adapters.messages import CodedText
 from node.base.few_lines import FewLines
 from node.keys.node_keys import signing_public_key
 from node.ledger.block import (
@@ -32,9 +33,6 @@ KEPT_BYTES_MAX = 64 * 1024 * 1024  # of what no member has signed, or what is th
 _EVIDENCE = {BlockFault.SIGNATURE, BlockFault.DIGEST, BlockFault.KEY, BlockFault.MEMBER, BlockFault.NETWORK}
 _ANYBODYS = _EVIDENCE | {BlockFault.MALFORMED, BlockFault.LIMIT, BlockFault.REPEATED}
 _KEPT, _MALFORMED = "bytes of passed over blocks", "malformed blocks"  # settings
-_WHAT_TO_DO = (
-    "`passed_over` in `yakujo status` counts them. Read in the manual what one member can do to the others"
-)
 
 
 class PassedOverBlocks:
@@ -74,7 +72,7 @@ class PassedOverBlocks:
     ) -> None:
         """Tell of bytes that are no member's block. day: of the ledger."""
         if error.reason in _EVIDENCE:
-            text = f"the block at sequence {sequence} is not one that a member may publish: {error}"
+            text = CodedText("alarm_invalid_block", sequence=sequence, reason=error)
             _raise_few(connection, "block", str(sequence), text, day)
         elif error.reason is BlockFault.MALFORMED:
             before, count = (setting(connection, _MALFORMED) or "never 0").split()
@@ -87,10 +85,7 @@ class PassedOverBlocks:
         self, connection: sqlite3.Connection, first: int, sequence: int, block: Block, day: str
     ) -> None:
         """Tell that a member has signed two blocks with one number."""
-        text = (
-            f"{block.sp} has signed two different blocks with number {block.seq}: at the sequences {first} "
-            f"and {sequence}. The first counts. Both are kept as evidence: ask {block.sp} who made them"
-        )
+        text = CodedText("alarm_two_blocks", sp=block.sp, number=block.seq, first=first, second=sequence)
         _raise_few(connection, f"two blocks/{block.sp}", str(block.seq), text, day)
 
     def log(self, sequence: int, author: tuple[str | None, int | None], fault: str) -> None:
@@ -116,7 +111,7 @@ def former_key(register: Register, sp: str) -> Ed25519PublicKey | None:
     return next((key for key in reversed(past) if key != now), None)
 
 
-def _raise_few(connection: sqlite3.Connection, kind: str, name: str, text: str, day: str) -> None:
+def _raise_few(connection: sqlite3.Connection, kind: str, name: str, text: CodedText, day: str) -> None:
     query = "SELECT COUNT(*) FROM alarm WHERE key GLOB ?"
     [raised] = connection.execute(query, (f"{kind}/*",)).fetchone()
     if raised < ALARMS_MAX:
@@ -127,6 +122,7 @@ def _raise_few(connection: sqlite3.Connection, kind: str, name: str, text: str, 
 
 def _raise_daily(connection: sqlite3.Connection, kind: str, day: str) -> None:
     author = kind.removeprefix("two blocks/")
-    whose = "that no member may publish" if author == kind else f"that {author} has signed with used numbers"
-    text = f"on {day} the ledger got many blocks {whose}. {_WHAT_TO_DO}"
+    text = CodedText(
+        "alarm_many_invalid_blocks" if author == kind else "alarm_many_two_blocks", day=day, sp=author
+    )
     raise_alarm(connection, f"{kind}/{day}", text)

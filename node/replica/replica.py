@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 import structlog
 
+from adapters.messages import CodedText
 from node.judges.judges import Judges
 from node.judges.lot import NOTHING
 from node.ledger.block import Block, BlockFault, BlockInvalidError, block_digest, open_block
@@ -178,7 +179,8 @@ class Replica:
         try:
             return await self._store.write(partial(self._apply, batch=batch, judged=judged))
         except ForeignBlockError as error:  # for `yakujo status` of the node that has stopped
-            await self._store.write(partial(tell_alarms, about=FOREIGN, found={FOREIGN: str(error)}))
+            found = {FOREIGN: CodedText("alarm_foreign_block", reason=error)}
+            await self._store.write(partial(tell_alarms, about=FOREIGN, found=found))
             raise
 
     async def _judged(self, batch: Blocks) -> Judged | None:

@@ -11,6 +11,7 @@ from collections.abc import Iterable
 
 import structlog
 
+from adapters.messages import CodedText
 from node.casework.taking import Casework, delete_words
 from node.clients import refusal_log
 from node.contracts.deferral import deferred_shreds
@@ -60,12 +61,7 @@ class Shredding:
         self._custodians.forget(connection, lei, day)
         is_left = self._casework.forget_deeds(connection, lei, day)
         if is_left or any(self._secrets.opens_without_day_key(connection, one.key_id) for one in gone):
-            text = (
-                f"a secret of {day} can still be read, although the day was destroyed. It was sealed to "
-                "a long-lived key of this node, because the key of that day was not announced in time. "
-                "Replace the long-lived key, see `yakujo keys`"
-            )
-            raise_alarm(connection, f"not destroyed/{day}", text)
+            raise_alarm(connection, f"not destroyed/{day}", CodedText("alarm_not_destroyed", day=day))
         _purge(connection, [one.key_id for one in gone])
         remove_with_keys(connection, [one.key_id for one in gone])
         self._secrets.forget(connection, gone)

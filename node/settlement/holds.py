@@ -9,6 +9,7 @@ import sqlite3
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
+from adapters.messages import CodedText
 from canonical.base import Term
 from canonical.encoding import canonical_bytes
 from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason, Stage
@@ -131,11 +132,7 @@ def tell_holds(connection: sqlite3.Connection, sp: str, network: Network, known:
     _tell_missing_custodians(connection, sp, network, known, unfiled)
     unlisted = {lei for _, lei, hold in waiting if hold.doubt not in (None, KindDoubt.PRICE)}
     found = {
-        f"{_KIND_ALARM}{lei}": (
-            f"Instructions of {network.by_lei[lei].name} are held: it is in doubt whether their quantity is a"
-            " face amount or units. `yakujo today` lists the trades. Ask the institution, correct"
-            " [securities] in its custodian's file, and run `yakujo reload`: then they leave"
-        )
+        f"{_KIND_ALARM}{lei}": CodedText("alarm_security_kind", name=network.by_lei[lei].name)
         for lei in sorted(unlisted & network.by_lei.keys())
     }
     tell_alarms(connection, _KIND_ALARM, found)
@@ -155,17 +152,13 @@ def _tell_missing_custodians(
         if lei in network.served_by(sp) and (span := span_of(connection, lei)) and span.until is None
     }
     found = {
-        f"{_FILE_ALARM}{lei}": (
-            f"{network.by_lei[lei].name} instructs its custodian through this node, which has no file of it:"
-            " the instructions wait here. Add the file, as the institution's other service provider has it,"
-            " and run `yakujo reload`: then they leave"
-        )
+        f"{_FILE_ALARM}{lei}": CodedText("alarm_custodian_missing", name=network.by_lei[lei].name)
         for lei in sorted((speaking | unfiled.keys()).difference(known))
     }
     for lei in sorted(unfiled.keys() & set(known)):
-        found[f"{_FILE_ALARM}{lei}"] = (
-            f"{network.by_lei[lei].name} has agreed trades that nobody is told to settle: no custodian's file"
-            f" here names {', '.join(sorted(unfiled[lei]))} under `funds`. The instructions wait here."
-            " Add it to the file of the custodian that holds it, and run `yakujo reload`: then they leave"
+        found[f"{_FILE_ALARM}{lei}"] = CodedText(
+            "alarm_custodian_missing_funds",
+            name=network.by_lei[lei].name,
+            funds=", ".join(sorted(unfiled[lei])),
         )
     tell_alarms(connection, _FILE_ALARM, found)

@@ -3,6 +3,7 @@
 import sqlite3
 from typing import Final
 
+from adapters.messages import CodedText
 from node.store.alarms import tell_alarms
 from node.store.store import each
 
@@ -23,10 +24,8 @@ def tell_silent_custodians(connection: sqlite3.Connection, now: int) -> None:
     now: in microseconds since 1970, UTC.
     """
     found = {
-        f"{_ALARM}/{client}": (
-            f"{client} does not say for {SILENT_MINUTES_MAX} minutes whether it has cancelled {reference},"
-            " and what takes its place waits. Have the institution ask it. If it has, type"
-            f" `yakujo cancelled {reference}` with the name of who has asked"
+        f"{_ALARM}/{client}": CodedText(
+            "alarm_custodian_silent", client=client, minutes=SILENT_MINUTES_MAX, reference=reference
         )
         for client, reference, _ in each(connection, _SILENT, now - SILENT_MINUTES_MAX * 60_000_000)
     }

@@ -1,36 +1,55 @@
-"""Alarms: what a person must look at, kept until it is over."""
+"""Alarms: what a person must look at, kept until it is over.
 
+An alarm is stored with its English text, and with the code and parameters from which other languages are
+rendered. Alarms that a release before store version 17 raised have no code.
+"""
+
+import json
 import sqlite3
 import time
 from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 import structlog
 
+from adapters.messages import CodedText
 from node.store.store import each
 
 log = structlog.get_logger(__name__)
 
 
-def raise_alarm(connection: sqlite3.Connection, key: str, text: str) -> bool:
+class StoredAlarm(NamedTuple):
+    """An active alarm. raised: in microseconds since 1970, UTC."""
+
+    key: str
+    text: str
+    raised: int
+    code: str | None
+    parameters: dict[str, Any]
+
+
+def raise_alarm(connection: sqlite3.Connection, key: str, text: CodedText) -> bool:
     """Note something that a person must look at. key: what it is about; it is told once until it is over.
 
     text: never what a message says. Returns whether the alarm is new.
     """
     cursor = connection.execute(
-        "INSERT INTO alarm VALUES (?, ?, ?, NULL) ON CONFLICT (key)"
-        " DO UPDATE SET text = excluded.text, raised = excluded.raised, cleared = NULL"
-        " WHERE cleared IS NOT NULL",
-        (key, text, time.time_ns() // 1000),
+        "INSERT INTO alarm (key, raised, text, code, parameters) VALUES (?, ?, ?, ?, ?) ON CONFLICT (key)"
+        " DO UPDATE SET text = excluded.text, code = excluded.code, parameters = excluded.parameters,"
+        " raised = excluded.raised, cleared = NULL WHERE cleared IS NOT NULL",
+        (key, time.time_ns() // 1000, *_columns(text)),
     )
     if cursor.rowcount:
-        log.error("alarm", about=key, text=text)
+        log.error("alarm", about=key, text=str(text))
     return bool(cursor.rowcount)
 
 
-def reword_alarm(connection: sqlite3.Connection, key: str, text: str) -> None:
+def reword_alarm(connection: sqlite3.Connection, key: str, text: CodedText) -> None:
     """Say in other words what is told already. Nobody is told anew."""
     connection.execute(
-        "UPDATE alarm SET text = ? WHERE key = ? AND cleared IS NULL AND text <> ?", (text, key, text)
+        "UPDATE alarm SET text = ?1, code = ?2, parameters = ?3"
+        " WHERE key = ?4 AND cleared IS NULL AND text <> ?1",
+        (*_columns(text), key),
     )
 
 
@@ -43,15 +62,14 @@ def clear_alarm(connection: sqlite3.Connection, key: str) -> None:
         log.info("alarm is over", about=key)
 
 
-def tell_alarms(connection: sqlite3.Connection, about: str, found: Mapping[str, str]) -> None:
+def tell_alarms(connection: sqlite3.Connection, about: str, found: Mapping[str, CodedText]) -> None:
     """Raise an alarm for all that is found, by key and text, and end those that are over.
 
     about: what their keys begin with.
     """
-    rows = each(connection, "SELECT key, text FROM alarm WHERE cleared IS NULL AND key GLOB ?", f"{about}*")
-    for key, text in rows:
-        if found.get(key) != text:
-            clear_alarm(connection, key)
+    for alarm in active_alarms(connection, about):
+        if found.get(alarm.key) != alarm.text:
+            clear_alarm(connection, alarm.key)
     for key, text in found.items():
         raise_alarm(connection, key, text)
 
@@ -60,3 +78,16 @@ def is_raised(connection: sqlite3.Connection, key: str) -> bool:
     """Whether it is not over yet."""
     row = connection.execute("SELECT 1 FROM alarm WHERE key = ? AND cleared IS NULL", (key,)).fetchone()
     return row is not None
+
+
+def active_alarms(connection: sqlite3.Connection, prefix: str = "") -> list[StoredAlarm]:
+    """List the alarms that are not over and whose keys begin with `prefix`, the oldest first."""
+    query = "SELECT key, text, raised, code, parameters FROM alarm WHERE cleared IS NULL AND key GLOB ?"
+    rows = each(connection, f"{query} ORDER BY raised", f"{prefix}*")
+    return [
+        StoredAlarm(key, text, raised, code, json.loads(values)) for key, text, raised, code, values in rows
+    ]
+
+
+def _columns(text: CodedText) -> tuple[str, str, str]:
+    return str(text), text.code, json.dumps(text.parameters)

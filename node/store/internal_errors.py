@@ -21,6 +21,7 @@ import structlog
 
 from adapters.crash_report import place_of, trace_of
 from adapters.errors import YakujoError
+from adapters.messages import CodedText
 from node.base.private_file import make_private_folder, write_private
 from node.store.alarms import raise_alarm
 from node.store.store import Store, StoreError
@@ -39,7 +40,7 @@ class ErrorReport(NamedTuple):
     """The alarm for an exception, and its traceback. Neither quotes a message."""
 
     key: str
-    text: str
+    parameters: dict[str, str]
     traceback: str
 
 
@@ -139,13 +140,11 @@ def _first_bug(error: Exception) -> Exception:
 
 def _build_report(subject: str, consequence: str, error: Exception, key: str = "") -> ErrorReport:
     key = f"{ALARM_PREFIX}{key or place_of(error)}"
-    text = (
-        f"internal error while {subject}: {describe_error(error)}. {consequence}. The traceback is in the "
-        f"node's log, as event '{LOG_EVENT}' about '{key}'. See `yakujo retry --help`"
-    )
-    return ErrorReport(key, text, trace_of(error))
+    parameters = {"subject": subject, "error": describe_error(error), "consequence": consequence}
+    return ErrorReport(key, parameters, trace_of(error))
 
 
 def _raise_reported(connection: sqlite3.Connection, report: ErrorReport) -> None:
-    if raise_alarm(connection, report.key, report.text):
+    text = CodedText("alarm_internal_error", event=LOG_EVENT, key=report.key, **report.parameters)
+    if raise_alarm(connection, report.key, text):
         log.error(LOG_EVENT, about=report.key, exception=report.traceback)

@@ -242,8 +242,16 @@ def _find_attestations(connection: sqlite3.Connection) -> None:
     connection.execute("CREATE INDEX outbox_attestation ON outbox (id) WHERE kind = 'attestation'")
 
 
+def _add_text_codes(connection: sqlite3.Connection) -> None:
+    """Alarms and rejections keep the codes of their texts."""
+    connection.execute("ALTER TABLE alarm ADD COLUMN code TEXT")
+    connection.execute("ALTER TABLE alarm ADD COLUMN parameters TEXT NOT NULL DEFAULT '{}'")
+    connection.execute("ALTER TABLE refused ADD COLUMN codes TEXT NOT NULL DEFAULT '[]'")
+
+
 def _add_set_aside(connection: sqlite3.Connection) -> None:
     """Work that fails is kept for a retry."""
+    _add_text_codes(connection)
     connection.execute(
         "CREATE TABLE set_aside (id TEXT PRIMARY KEY, kind TEXT NOT NULL, key TEXT NOT NULL,"
         " subject TEXT NOT NULL, institution TEXT NOT NULL, trade TEXT NOT NULL, client TEXT NOT NULL,"

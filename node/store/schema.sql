@@ -225,12 +225,15 @@ CREATE TABLE IF NOT EXISTS deferred (
 -- The SP through which each institution last submitted, and since which position: its other SPs act as backups.
 CREATE TABLE IF NOT EXISTS spoke (institution TEXT PRIMARY KEY, sp TEXT NOT NULL, since INTEGER NOT NULL) STRICT;
 
--- What a person must look at. key: what it is about, once; cleared: when it was over.
+-- What a person must look at. key: what it is about, once; cleared: when it was over. text: in English.
+-- code, parameters (JSON): of the text in the message catalogue; no code where an earlier release raised it.
 CREATE TABLE IF NOT EXISTS alarm (
     key TEXT PRIMARY KEY,
     text TEXT NOT NULL,
     raised INTEGER NOT NULL,
-    cleared INTEGER
+    cleared INTEGER,
+    code TEXT,
+    parameters TEXT NOT NULL DEFAULT '{}'
 ) STRICT;
 
 -- An index of `said` by the references in its messages. short: a digest, for formats that shorten long references.
@@ -289,6 +292,7 @@ CREATE TABLE IF NOT EXISTS unwritten (
 ) STRICT;
 
 -- Rejected client messages. reference: of the message. problems: JSON. text: the reason that the client was sent.
+-- codes: JSON, for each problem the code and parameters of its text in the message catalogue, if it has any.
 CREATE TABLE IF NOT EXISTS refused (
     id TEXT PRIMARY KEY,
     client TEXT NOT NULL,
@@ -296,7 +300,8 @@ CREATE TABLE IF NOT EXISTS refused (
     reference TEXT NOT NULL,
     problems TEXT NOT NULL,
     text TEXT NOT NULL,
-    at INTEGER NOT NULL
+    at INTEGER NOT NULL,
+    codes TEXT NOT NULL DEFAULT '[]'
 ) STRICT;
 CREATE INDEX IF NOT EXISTS refused_at ON refused (at);
 CREATE INDEX IF NOT EXISTS refused_reference ON refused (reference);

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 import structlog
 
-from node.store.alarms import clear_alarm, tell_alarms
+from node.store.alarms import active_alarms, clear_alarm
 from node.store.internal_errors import ALARM_PREFIX, describe_error, raise_error_alarm, raise_if_fatal
 from node.store.store import each
 
@@ -170,8 +170,10 @@ def remove_destroyed(connection: sqlite3.Connection, gone: str) -> None:
 
 def clear_other_alarms(connection: sqlite3.Connection) -> None:
     """End the alarms of internal errors that belong to no item. A bug that is still there raises its anew."""
-    query = "SELECT key, text FROM alarm WHERE cleared IS NULL AND key IN (SELECT ? || id FROM set_aside)"
-    tell_alarms(connection, ALARM_PREFIX, dict(each(connection, query, ALARM_PREFIX)))
+    kept = {f"{ALARM_PREFIX}{item}" for (item,) in each(connection, "SELECT id FROM set_aside")}
+    for alarm in active_alarms(connection, ALARM_PREFIX):
+        if alarm.key not in kept:
+            clear_alarm(connection, alarm.key)
 
 
 def _set_state(connection: sqlite3.Connection, item: WorkItem, state: str) -> None:

@@ -1,54 +1,59 @@
-"""What a node finds is told in the reader's language."""
+"""Alarms and findings are shown in the reader's language, by their codes."""
 
-import ast
-import re
-import tomllib
+import sqlite3
+from collections.abc import AsyncIterator
+from contextlib import closing
 from pathlib import Path
 
+import pytest
+from memory_ledger import MemoryLedger
+from page_people import person
+from page_views import Seen, viewing
+from scene import in_folder, running
+
+from adapters.messages import CodedText, translate
+from adapters.refused_logons import RefusedLogonError, RefusedLogons
 from node.inspection.status import Queue
-from node.page.findings import in_japanese
+from node.store.alarms import raise_alarm
+from node.store.store import STORE_FILE
 
-ROOT = Path(__file__).parents[2]
-
-
-def words_in(source: Path) -> set[str]:
-    """All words of a source's texts."""
-    tree = ast.walk(ast.parse(source.read_text()))
-    texts = [each.value for each in tree if isinstance(each, ast.Constant) and isinstance(each.value, str)]
-    return set(re.findall(r"\w+", " ".join(texts)))
+OPERATOR = person("operator", "", "operate")
+OF_A_RELEASE = "INSERT INTO alarm (key, text, raised) VALUES ('scrub', 'the nightly check found 3 faults', 1)"
 
 
-def test_what_a_node_finds_is_told_in_japanese():
-    """With its names and figures; what has no Japanese words stays English."""
-    silent = "client broker has not sent anything today. On each of the last 5 days it had by 09:10: ask"
-    assert in_japanese(silent).startswith("brokerから本日まだ電文がありません。直近5日は毎日09:10までに")
-    late = "trades of 2026-11-20 between A and B are open, and their deadline is at 16:00: ask both"
-    assert "AとBの2026-11-20の約定に未照合があります。締切は16:00" in in_japanese(late)
-    assert not in_japanese("something else")
+@pytest.fixture
+async def seen(tmp_path: Path) -> AsyncIterator[Seen]:
+    """The page of a node with one alarm of this release, and one as an earlier release stored it."""
+    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+        text = CodedText("alarm_standing", position=1234, sp="<sp1>")
+        with closing(sqlite3.connect(scene.sp2.folder / STORE_FILE)) as connection, connection:
+            raise_alarm(connection, "standing/1234", text)
+            connection.execute(OF_A_RELEASE)
+        async with viewing(scene.sp2) as found:
+            yield found
 
 
-def test_answers_for_a_client_that_was_removed_need_its_file_in_japanese_too():
+async def test_an_alarm_is_translated_and_one_without_a_code_stays_english(seen: Seen):
+    english, japanese = [await seen.text("/node", OPERATOR, language=one) for one in ("en", "ja")]
+    assert "Entry 1234: &lt;sp1&gt;" in english
+    assert "台帳1234番の照合結果について、&lt;sp1&gt;の申告" in japanese
+    assert "Entry 1234" not in japanese
+    assert all('lang="en">The nightly check found 3 faults.' in html for html in (english, japanese))
+
+
+@pytest.mark.parametrize(("waiting", "english"), [(1, "a delivery waits for"), (3, "3 deliveries wait for")])
+def test_answers_for_a_client_that_was_removed_need_its_file_in_japanese_too(waiting: int, english: str):
     """Whoever checks a connection that nobody has set up looks in vain."""
-    for waiting in (1, 3):
-        remedy = Queue(client="broker", waiting=waiting, delivered=0, oldest=None, known=False).remedy
-        count = f"{waiting} deliveries wait" if waiting > 1 else "a delivery waits"
-        said = in_japanese(f"{count} for broker, the oldest for 25 minutes: {remedy}")
-        assert f"brokerの設定ファイルが削除されたため、未送信が{waiting}件" in said
-        assert "接続" not in said
+    remedy = Queue(client="broker", waiting=waiting, delivered=0, oldest=None, known=False).remedy
+    text = CodedText("finding_undelivered", count=waiting, client="broker", minutes=25, remedy=remedy)
+    assert text.startswith(english)
+    japanese = translate("ja", text.code, text.parameters)
+    assert f"brokerへの未送信が{waiting}件あります（最長25分）。設定ファイルが削除されています" in japanese
+    assert "接続" not in japanese
 
 
-def test_keys_that_a_running_node_has_yet_to_read_need_a_restart_alone():
-    lacks = "lacks the keys of 5493001KJTIIGC8Y1R12, which has delegated to sp1"
-    said = in_japanese(f"the running node {lacks}. They are in /srv/yakujo/keys: restart the node")
-    assert "再起動" in said
-    assert "復元" not in said
-    lost = in_japanese(f"/srv/yakujo/keys {lacks}. Restore them, or ask the institution to sign a card")
-    assert lost.startswith("5493001KJTIIGC8Y1R12の鍵がありません。復元")
-
-
-def test_japanese_findings_stand_for_sentences_that_the_node_says():
-    """Who words one anew, words the Japanese one's pattern anew."""
-    sources = [words_in(file) for folder in ("node", "adapters") for file in (ROOT / folder).rglob("*.py")]
-    patterns = tomllib.loads((ROOT / "node" / "page" / "words" / "findings.toml").read_text())
-    needed = {one: set(re.findall(r"\w+", max(one.split("{}"), key=len))) for one in patterns}
-    assert [one for one, words in needed.items() if not any(words <= known for known in sources)] == []
+def test_a_refused_logon_keeps_its_code():
+    refused = RefusedLogons("logon_refused")
+    refused.note("a peer", RefusedLogonError(CodedText("logon_port", port=9880)))
+    [logon] = refused.last()
+    assert translate("ja", logon.code, logon.parameters) == "接続先のポートが違います（正しくは9880）。"

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from tidy import ORDER
 
+from adapters.messages import TEXTS
 from canonical.diagnosis import english, japanese
 from node.monitoring.concerns import KINDS
 from scripts import difference_docs
@@ -89,15 +90,9 @@ def test_every_alarm_has_its_row():
 def test_every_finding_of_status_has_its_row():
     """The page quotes some words of each sentence."""
     quoted = re.findall("`([^`\n]+)`", ALARMS.partition("## Findings")[2])
-    found = 0
-    for tree in trees():
-        for function in ast.walk(tree):
-            if isinstance(function, ast.FunctionDef) and re.search("_findings$|^lacking_", function.name):
-                for said in ast.walk(function):
-                    if isinstance(said, ast.Yield) and (texts := texts_in(said)):
-                        found += 1
-                        assert any(words in text for words in quoted for text in texts), texts
-    assert found > 10
+    texts = [text for code, text in TEXTS["en"].items() if code.startswith("finding_") and text != "{reason}"]
+    assert len(texts) > 10
+    assert [text for text in texts if not any(words in text for words in quoted)] == []
 
 
 def test_every_alert_has_its_row():

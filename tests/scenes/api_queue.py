@@ -11,6 +11,7 @@ from typing import Any
 from founding import network
 
 from adapters.link import Delivery
+from adapters.messages import CodedText
 from node.api.mailbox import NodeMailbox
 from node.api.questions import Questions
 from node.outbound.due import ANSWER
@@ -40,7 +41,8 @@ class Queue:
 
     async def diverge(self) -> None:
         """Note that another node has signed another ledger."""
-        await self._store.write(lambda connection: raise_alarm(connection, "diverged/sp2", "another ledger"))
+        text = CodedText("alarm_diverged", sp="sp2", size=1, position=1)
+        await self._store.write(lambda connection: raise_alarm(connection, "diverged/sp2", text))
 
     async def ids(self, after: str = "", limit: int = 100, client: str = "one") -> list[str] | None:
         """What the mailbox gives."""

@@ -25,6 +25,7 @@ from adapters.links.fix.logon import Logon
 from adapters.links.fix.refused_logons import RefusedLogonError, shown
 from adapters.links.fix.settings import FixSession
 from adapters.links.fix.streams import PlainStream, TlsError, TlsStream, tls_context
+from adapters.messages import CodedText
 from adapters.secret_files import passphrase_in
 
 
@@ -52,8 +53,7 @@ async def secured(inner: PlainStream, tls: FixTlsSettings, host: str | None = No
     try:
         await stream.shake()
     except TlsError as error:
-        text = "ask the client to use TLS 1.2 or later, to show its certificate and to accept ours"
-        raise RefusedLogonError(f"no TLS connection comes about ({error}): {text}") from error
+        raise RefusedLogonError(CodedText("logon_tls_failed", reason=error)) from error
     return stream
 
 
@@ -66,8 +66,7 @@ def check_address(here: Sequence[FixSession], address: str) -> None:
     """Raise RefusedLogonError where no session at a port lets this address in: nothing is read from it."""
     if not any(session.allows(address) for session in here):
         client = here[0].client if len(here) == 1 else None
-        text = "correct allowed_addresses in the client's file, or find out who this is"
-        raise RefusedLogonError(f"no client of this port connects from {address}: {text}", client)
+        raise RefusedLogonError(CodedText("logon_address", address=address), client)
 
 
 def check_client(
@@ -84,25 +83,18 @@ def check_certificate(tls: FixTlsSettings, certificates: Sequence[Certificate]) 
     """Raise RefusedLogonError where the client's certificate, the first, is not one that its file names."""
     own = certificates[0]
     if not is_valid_now(own):
-        ends = f"its certificate is valid only from {own.not_valid_before_utc.date()} to {last_day(own)}"
-        raise RefusedLogonError(f"{ends}: ask the client for its new one")
+        first = own.not_valid_before_utc.date()
+        raise RefusedLogonError(CodedText("logon_certificate_dates", first=first, last=last_day(own)))
     if fingerprint(own) in tls.client_sha256:
         return
     if tls.authority_file is None or tls.client_name is None:
-        raise RefusedLogonError(
-            f"its certificate has the SHA-256 {fingerprint(own)}, which its file does not name: add it to "
-            "client_sha256 if the client confirms by telephone that this is its new one"
-        )
+        raise RefusedLogonError(CodedText("logon_certificate_unknown", digest=fingerprint(own)))
     if not signed_by(certificates_in(tls.authority_file), certificates):
-        text = "ask the client which authority signs for it"
-        raise RefusedLogonError(f"its certificate is not signed by one in {tls.authority_file}: {text}")
+        raise RefusedLogonError(CodedText("logon_certificate_authority", file=tls.authority_file))
     names = names_in(own)
     if tls.client_name.lower() not in [name.lower() for name in names]:
         told = " and ".join(map(shown, names[:3])) or "nobody"
-        raise RefusedLogonError(
-            f"its certificate is for {told}, and its file says {tls.client_name}: correct client_name there, "
-            "or ask the client for the right certificate"
-        )
+        raise RefusedLogonError(CodedText("logon_certificate_name", found=told, expected=tls.client_name))
 
 
 def _check_password(session: FixSession, logon: Logon) -> None:
@@ -114,10 +106,7 @@ def _check_password(session: FixSession, logon: Logon) -> None:
     if username is not None:
         right.append(_same(logon.octets(553), username.encode()))
     if not all(right):
-        raise RefusedLogonError(
-            "its username or password (tags 553 and 554) is wrong: compare them with the client, or give it "
-            "a new password"
-        )
+        raise RefusedLogonError(CodedText("logon_password"))
 
 
 def _same(given: bytes, known: bytes) -> bool:

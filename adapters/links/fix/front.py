@@ -52,6 +52,7 @@ from adapters.links.fix.relay import BrokenStreamError, MessageCutter, Rewrite, 
 from adapters.links.fix.resend_requests import ResendRequests
 from adapters.links.fix.settings import FixSession
 from adapters.links.fix.streams import CHUNK, ByteStream, PlainStream, TlsError, TlsStream
+from adapters.messages import CodedText
 
 LOGON_SECONDS_MAX = 10.0
 ENGINE_SECONDS_MAX = 10.0
@@ -190,9 +191,8 @@ class FixFront:
         }
         for client in {session.client for session in self._sessions if session.tls} & self._shown.keys():
             if ends_soon(shown := self._shown[client]):
-                found[f"{client}/client certificate"] = (
-                    f"client {client}: its certificate is valid until {last_day(shown)}: ask it for the next "
-                    "one, and add that to its file"
+                found[f"{client}/client certificate"] = CodedText(
+                    "link_certificate_expiring", client=client, day=last_day(shown)
                 )
         return found | self.left_out.faults()
 
@@ -238,15 +238,10 @@ class FixFront:
 
     def _enter(self, connection: _Connection) -> None:
         if len(self._connections) >= CONNECTIONS_MAX:
-            raise RefusedLogonError(
-                f"{CONNECTIONS_MAX} connections are open, which is the limit: find out who opens them"
-            )
+            raise RefusedLogonError(CodedText("logon_connection_limit", count=CONNECTIONS_MAX))
         silent = sum(each.session is None and each.peer == connection.peer for each in self._connections)
         if silent >= SILENT_CONNECTIONS_MAX:
-            raise RefusedLogonError(
-                f"it has {silent} connections without a logon already: find out who this is, and set "
-                "allowed_addresses in the clients' files"
-            )
+            raise RefusedLogonError(CodedText("logon_idle_connections", count=silent))
         self._connections.add(connection)
 
     def _refuse(self, connection: _Connection, reason: str, client: str | None = None) -> None:
@@ -266,8 +261,7 @@ class FixFront:
                     shown = tls.peer
                 first = await _first_message(connection.stream)
         except TimeoutError as error:
-            text = f"no logon came within {LOGON_SECONDS_MAX:.0f} seconds"
-            raise RefusedLogonError(f"{text}: nothing to do, unless a client reports it") from error
+            raise RefusedLogonError(CodedText("logon_timeout", seconds=round(LOGON_SECONDS_MAX))) from error
         if first is None:
             return
         logon, more = first
@@ -276,7 +270,7 @@ class FixFront:
         if shown:
             self._shown[session.client] = shown[0]
         if session.client in self.held_off:
-            raise RefusedLogonError("an operator has logged it off: `yakujo fix log-on` lets it in again")
+            raise RefusedLogonError(CodedText("logon_held_off"))
         engine = await self._way_to_engine(session, connection)
         to_engine, to_client = self._cutters(session, connection, bytes, logon.plain)
         try:
@@ -363,7 +357,7 @@ async def _first_message(stream: ByteStream) -> tuple[Logon, bytes] | None:
         if (found := logon_in(came)) is not None:
             return found
     if came:
-        raise RefusedLogonError("it hung up in the middle of its logon: ask the client, if this is repeated")
+        raise RefusedLogonError(CodedText("logon_hung_up"))
     return None
 
 

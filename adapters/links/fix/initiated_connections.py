@@ -10,6 +10,7 @@ from adapters.links.fix.reading import value_in
 from adapters.links.fix.refused_logons import RefusedLogonError, shown
 from adapters.links.fix.settings import FixSession
 from adapters.links.fix.streams import CHUNK, ByteStream, PlainStream
+from adapters.messages import CodedText
 
 CONNECT_SECONDS_MAX = 10.0
 _TEXT_MAX = 160
@@ -35,8 +36,7 @@ async def connected_to(session: FixSession) -> ByteStream:
             tls = await secured(stream, session.tls, session.host)
     except (OSError, TimeoutError) as error:
         reason = getattr(error, "strerror", None) or "no answer"
-        text = "ask the client whether its engine runs, or correct host and port"
-        raise RefusedLogonError(f"no connection to {where} ({reason}): {text}") from error
+        raise RefusedLogonError(CodedText("logon_unreachable", address=where, reason=reason)) from error
     try:
         check_certificate(session.tls, tls.peer)
     except BaseException:
@@ -50,7 +50,7 @@ async def answer_of_client(client: ByteStream) -> bytes:
     try:
         return await first_answer(client)
     except TimeoutError as error:
-        raise RefusedLogonError("the client does not answer our logon: ask it to look why") from error
+        raise RefusedLogonError(CodedText("logon_unanswered")) from error
 
 
 def refused_by_client(answer: bytes) -> str | None:

@@ -24,6 +24,7 @@ from adapters.links.fix.reading import (
 )
 from adapters.links.fix.refused_logons import RefusedLogonError, shown
 from adapters.links.fix.settings import FixSession
+from adapters.messages import CodedText
 
 LOGON_BYTES_MAX = 4096
 _BEGINNING = b"8=FIX"
@@ -43,8 +44,8 @@ _NEEDED = (
 """Tags without which the engine says nothing at all, what they hold, and an example."""
 _NEEDED_BY = {"FIXT.1.1": ((1137, r"[0-9]+", "9"),)}
 """Further ones of a version: of the messages that the session carries."""
-_NO_FIX = "it sends no FIX logon: nothing to do, unless a client was given a wrong port"
-_WRONG_COUNT = "its logon has a wrong length (tag 9) or checksum (tag 10): ask the client"
+_NO_FIX = CodedText("logon_not_fix")
+_WRONG_COUNT = CodedText("logon_checksum")
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,13 +73,10 @@ def logon_of(message: bytes) -> Logon:
     head, body = _parted(message)
     fields = list(fields_in(body + b"\x01"))
     if not all(_TAG.fullmatch(tag) for tag, _ in fields):
-        raise RefusedLogonError(
-            "its logon has a field whose tag is no plain number: ask the client to write each field as "
-            "tag=value, without zeros or spaces before the tag"
-        )
+        raise RefusedLogonError(CodedText("logon_tag_malformed"))
     times = Counter(tag for tag, _ in fields)
     if twice := next((tag for tag in times if times[tag] > 1 and tag in _ONCE), None):
-        raise RefusedLogonError(f"its logon has tag {twice.decode()} twice: ask the client to send it once")
+        raise RefusedLogonError(CodedText("logon_tag_twice", tag=twice.decode()))
     known = {tag: value for tag, value in fields if tag not in _DATA}
     plain = b"".join(b"\x01%b=%b" % each for each in fields if each[0] not in _KEPT_BACK)
     return Logon(
@@ -133,10 +131,7 @@ def logon_in(came: bytes) -> tuple[Logon, bytes] | None:
     Raises RefusedLogonError as soon as it can be none.
     """
     if came.startswith(_TLS_HANDSHAKE):
-        raise RefusedLogonError(
-            "it speaks TLS, and this port does not: set [link.tls] in the client's file, or ask the client "
-            "to connect without TLS"
-        )
+        raise RefusedLogonError(CodedText("logon_unexpected_tls"))
     head = HEAD.match(came)
     if came[: len(_BEGINNING)] != _BEGINNING[: len(came)] or (head is None and len(came) > HEAD_BYTES_MAX):
         raise RefusedLogonError(_NO_FIX)
@@ -167,32 +162,19 @@ def session_of(logon: Logon, here: Collection[FixSession], elsewhere: Collection
             _check_fields(logon, (*_NEEDED, *_NEEDED_BY.get(session.begin_string, ())), session.client)
             return session
     if alike:
-        raise RefusedLogonError(
-            f"it speaks {shown(logon.begin_string)} (tag 8), and its file says {alike[0].begin_string}: set "
-            "begin_string there, or ask the client to change its engine's version",
-            alike[0].client,
-        )
+        text = CodedText("logon_version", found=shown(logon.begin_string), expected=alike[0].begin_string)
+        raise RefusedLogonError(text, alike[0].client)
     if named:
-        raise RefusedLogonError(
-            f"it calls us {shown(ours)} (tag 56), and its file says {named[0].sender_comp_id}: correct "
-            "sender_comp_id there, or ask the client to correct its TargetCompID",
-            named[0].client,
-        )
+        text = CodedText("logon_target", found=shown(ours), expected=named[0].sender_comp_id)
+        raise RefusedLogonError(text, named[0].client)
     for session in elsewhere:
         if session.target_comp_id == theirs:
-            raise RefusedLogonError(
-                f"its session is at port {session.port}: ask the client to connect there", session.client
-            )
-    raise RefusedLogonError(
-        f"no client at this port is called {shown(theirs)} (tag 49): correct target_comp_id in the client's "
-        "file, or ask the client to correct its SenderCompID"
-    )
+            raise RefusedLogonError(CodedText("logon_port", port=session.port), session.client)
+    raise RefusedLogonError(CodedText("logon_sender", found=shown(theirs)))
 
 
 def _check_fields(logon: Logon, needed: Iterable[tuple[int, str, str]], client: str | None = None) -> None:
     for tag, form, example in needed:
         if not re.fullmatch(form, value := logon.value(tag)):
-            found = f"has a wrong tag {tag} ({shown(value)})" if value else f"has no tag {tag}"
-            raise RefusedLogonError(
-                f"its logon {found}: ask the client to send it, such as {tag}={example}", client
-            )
+            code = "logon_tag_wrong" if value else "logon_tag_missing"
+            raise RefusedLogonError(CodedText(code, tag=tag, found=shown(value), example=example), client)

@@ -50,6 +50,7 @@ from adapters.links.folder.files import (
 )
 from adapters.links.folder.late_writers import LateWriters
 from adapters.links.folder.settings import FolderClient, FolderLinkSettings
+from adapters.messages import CodedText
 
 FILES_PER_POLL_MAX: Final = 1_000
 LARGE_BYTES: Final = 500_000
@@ -164,7 +165,7 @@ class FolderLink:
     def faults(self) -> dict[str, str]:
         """What lies in clients' folders and is not taken, and what keeps answers from them, by client."""
         found = {
-            name: "; ".join(inbox.faults()) or self._unwritten.get(name, "")
+            name: _joined(*inbox.faults()) or self._unwritten.get(name, "")
             for name, inbox in self._inboxes.items()
         }
         return {f"client {name}": text for name, text in found.items() if text}
@@ -269,17 +270,16 @@ class _Inbox:
     def faults(self) -> Iterator[str]:
         """What lies in the folder and is not taken, each with what to do."""
         for name, reason in sorted(self._trouble.items()):
-            what = (
-                f"the file {_legible(name)} in {self._shown}"
-                if name
-                else f"a folder of client {self.client.client}"
+            code = "link_file_unusable" if name else "link_folder_unusable"
+            yield CodedText(
+                code, file=_legible(name), folder=self._shown, client=self.client.client, reason=reason
             )
-            yield f"{what} cannot be used: {reason}"
         if self.strangers:
             names = ", ".join(_legible(name) for name in sorted(self.strangers)[:_NAMES_TOLD])
-            remedy = f"give them names like {' or '.join(self.client.patterns)}"
-            count = f"{len(self.strangers)} files" if len(self.strangers) > 1 else "a file"
-            yield f"{count} in {self._shown} will not be taken: {names}; {remedy}"
+            count, patterns = len(self.strangers), " or ".join(self.client.patterns)
+            yield CodedText(
+                "link_files_ignored", count=count, folder=self._shown, files=names, patterns=patterns
+            )
 
         for file in self._late.grown():
             yield (
@@ -444,3 +444,8 @@ def _legible(name: str) -> str:
 
 def _reason(error: OSError) -> str:
     return error.strerror or str(error)
+
+
+def _joined(first: str = "", *others: str) -> str:
+    """Join the faults of one client. The first keeps its code."""
+    return CodedText("link_faults", first=first, others="; ".join(others)) if others else first
