@@ -5,6 +5,7 @@ A Problem raises where a text is too long or is no Unicode, and a sentence that 
 
 from typing import Final
 
+from adapters.messages import CodedText
 from canonical.problems import Problem, Rule, shortened
 
 _FIELD_CHARACTERS_MAX: Final = 256
@@ -14,8 +15,12 @@ _TEXT_CHARACTERS_MAX: Final = 512
 def build_problem(
     *, field: str, value: str = "", rule: Rule, text: str, path: str = "", line: int | None = None
 ) -> Problem:
-    """Return the Problem, with each text cut to the length that it allows."""
-    return Problem(
+    """Return the Problem, with each text cut to the length that it allows.
+
+    A CodedText stays one, so that the problem can be shown in Japanese. `Problem` itself has no field for a
+    code: nodes attest its bytes.
+    """
+    problem = Problem(
         field=_cut_middle(field, _FIELD_CHARACTERS_MAX),
         value=shortened(value),
         rule=rule,
@@ -23,6 +28,8 @@ def build_problem(
         path=_cut_middle(path, _FIELD_CHARACTERS_MAX),
         line=line,
     )
+    is_coded = isinstance(text, CodedText) and text == problem.text
+    return problem.model_copy(update={"text": text}) if is_coded else problem
 
 
 def _cut_middle(text: str, length: int) -> str:

@@ -35,8 +35,8 @@ class MaterialFields(Rule):
     at: their places; "19?" is any qualifier of an MT field that has no class of its own.
     within: the groups or sequences that `at` and all other places count from; "." is the message itself, and
     a place that starts with "/" counts from there. The default is that of the file.
-    cause: the text of the rejection, with the remedy. topic: of entries with the same topic, only the first
-    that applies is reported.
+    cause: the code of the rejection in the message catalogue. topic: of entries with the same topic, only the
+    first that applies is reported.
     scope: "trade" applies to every message that describes a trade, "amounts" only to those that state what a
     fund pays or receives.
     values, pattern: only these values are material. neutral: all but these are; numbers count by value.

@@ -20,6 +20,7 @@ from adapters.mapping.paths import PlaceCondition, Tree, all_getter, conditions_
 from adapters.mapping.read import Given
 from adapters.mapping.rules import PARENT, MappingFile
 from adapters.mapping.steps import currency_code
+from adapters.messages import CodedText
 from canonical.amounts import total
 from canonical.currencies import MINOR_UNITS
 from canonical.message import Kind
@@ -65,7 +66,7 @@ def unread_material_fields(
                     field=prefix + place,
                     value=texts_in(value),
                     rule=Rule.UNSUPPORTED,
-                    text=cause,
+                    text=CodedText(cause),
                     line=part.line,
                 )
                 for place, value, cause in islice(found, PROBLEMS_PER_MESSAGE_MAX)

@@ -10,6 +10,7 @@ from datetime import date
 from decimal import Decimal
 from typing import Any
 
+from adapters.bounded_problem import build_problem
 from adapters.mapping.paths import Tree
 from canonical.amounts import plain, total
 from canonical.calculation.arithmetic import EXACT, rounded, tax_rate_on
@@ -36,7 +37,7 @@ def wrong_scale(document: Tree, whole: Tree) -> Sequence[Problem]:
     added = _sum_of([fund.get("accrued") for fund in funds]) + (charges if side == Side.BUY else -charges)
     value = block["quantity"] * block["price"]["value"]
     text = scale_fault(StatedAmount("net", whole["amount"], whole["currency"], value, added))
-    return (Problem(field=BLOCK_NET, path="block.net", rule=Rule.SUM, text=text),) if text else ()
+    return (build_problem(field=BLOCK_NET, path="block.net", rule=Rule.SUM, text=text),) if text else ()
 
 
 def _sum_of(amounts: Sequence[Tree | None]) -> Decimal:

@@ -7,7 +7,9 @@ from collections.abc import Iterable
 
 import structlog
 
+from adapters.messages import CodedText, code_of, translate
 from canonical.answer import Answer
+from canonical.problems import Problem
 from node.store.destroyed_rows import destroy
 from node.store.store import each
 
@@ -19,8 +21,8 @@ def note_refusal(connection: sqlite3.Connection, client: str, answer: Answer) ->
     about = answer.to[0]
     problems = [problem.model_dump(mode="json", exclude_defaults=True) for problem in answer.problems]
     cursor = connection.execute(
-        "INSERT INTO refused (id, client, source, reference, problems, text, at)"
-        " VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING",
+        "INSERT INTO refused (id, client, source, reference, problems, text, at, codes)"
+        " VALUES (?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING",
         (
             f"{answer.id}-{client}",
             client,
@@ -29,6 +31,7 @@ def note_refusal(connection: sqlite3.Connection, client: str, answer: Answer) ->
             json.dumps(problems, ensure_ascii=False),
             answer.text,
             time.time_ns() // 1000,
+            json.dumps([code_of(problem.text) for problem in answer.problems]),
         ),
     )
     if cursor.rowcount:
@@ -39,6 +42,16 @@ def note_refusal(connection: sqlite3.Connection, client: str, answer: Answer) ->
             fields=[problem.field for problem in answer.problems],
             rules=sorted({problem.rule.value for problem in answer.problems}),
         )
+
+
+def load_problems(problems: str, codes: str) -> tuple[Problem, ...]:
+    """Read the columns `problems` and `codes` of a stored rejection. Earlier releases stored no codes."""
+    loaded = [Problem.model_validate(one) for one in json.loads(problems)]
+    for index, coded in enumerate(json.loads(codes)):
+        if coded and translate("en", **coded):
+            text = CodedText(coded["code"], **coded["parameters"])
+            loaded[index] = loaded[index].model_copy(update={"text": text})
+    return tuple(loaded)
 
 
 def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:

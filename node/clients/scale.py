@@ -9,12 +9,14 @@ from decimal import Context, Decimal, localcontext
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
+from adapters.bounded_problem import build_problem
+from adapters.messages import CodedText
 from canonical.amounts import plain
 from canonical.currencies import MINOR_UNITS
 from canonical.message import Message
 from canonical.problems import Problem, Rule
 from canonical.trade import Allocation, BlockFigures, FundFigures, Side
-from node.clients.minor_units import QUOTED_IN_MINOR_UNITS
+from node.clients.minor_units import QUOTED_IN_MINOR_UNITS, unit_names
 
 GROSS_TOLERANCE: Final = Decimal("0.01")  # for a rounded average price
 NET_TOLERANCE: Final = Decimal("0.1")  # for charges and accrued interest that are not itemised
@@ -23,103 +25,17 @@ NEAR: Final = 2  # a net amount or a price between half and double of a change o
 _CONTEXT: Final = Context(prec=64)
 _ZERO: Final = Decimal(0)
 _NO_MULTIPLIERS: Final[Mapping[str, Decimal]] = MappingProxyType({})
-
-
-class Cause(NamedTuple):
-    """The likely cause of a difference with its remedy, in English and Japanese."""
-
-    english: str
-    japanese: str
-
-
-_PERCENT: Final = Cause(
-    "is the price in percent, or in cents? Mark a bond's price as percent, or send the price divided by 100",
-    "数量×単価が金額の100倍です。債券の単価は額面に対する%と明示し、それ以外は単価を100で割ってください。",
-)
-_PENCE: Final = {
-    currency: Cause(
-        f"is the price in {unit.minor}? Send it in {unit.major}, divided by 100"
-        " (a bond's price: mark it as percent)",
-        f"数量×単価が金額の100倍です。単価が{unit.minor_ja}建てなら、100で割って{unit.major_ja}建てに"
-        "してください。債券の単価は額面に対する%と明示してください。",
-    )
-    for currency, unit in QUOTED_IN_MINOR_UNITS.items()
-}
 _BY_FACTOR: Final = {
-    Decimal("0.01"): ("100 times", _PERCENT),
-    Decimal(100): (
-        "1/100 of",
-        Cause(
-            "is the amount in pence or cents, the quantity in lots, or the price wrongly in percent?"
-            " Send each in whole units",
-            "金額が数量×単価の100倍です。金額が補助通貨建て、数量が単元数、単価が誤って%表示になっていないか"
-            "ご確認ください。",
-        ),
-    ),
-    Decimal("0.001"): (
-        "1,000 times",
-        Cause(
-            "is the amount in thousands, or the price for 1,000 units?"
-            " Send the whole amount, and the price of one unit",
-            "数量×単価が金額の1,000倍です。金額は千単位にせず、単価は1単位あたりで入力してください。",
-        ),
-    ),
-    Decimal(1000): (
-        "1/1,000 of",
-        Cause(
-            "is the quantity or the price in thousands? Send all its digits",
-            "金額が数量×単価の1,000倍です。数量と単価は千単位にせず、すべての桁を入力してください。",
-        ),
-    ),
-    Decimal("0.0001"): (
-        "10,000 times",
-        Cause(
-            "is the price for 10,000 units, as of an investment trust? Send the price of one unit",
-            "数量×単価が金額の10,000倍です。1万口あたりの基準価額は、1口あたりの単価にしてください。",
-        ),
-    ),
-    Decimal(10_000): (
-        "1/10,000 of",
-        Cause(
-            "is the quantity in lots of 10,000? Send all its digits",
-            "金額が数量×単価の10,000倍です。数量は万単位にせず、すべての桁を入力してください。",
-        ),
-    ),
-    Decimal("0.000001"): (
-        "1,000,000 times",
-        Cause(
-            "is the amount in millions? Send all its digits",
-            "数量×単価が金額の100万倍です。金額は百万単位にせず、すべての桁を入力してください。",
-        ),
-    ),
-    Decimal(1_000_000): (
-        "1/1,000,000 of",
-        Cause(
-            "is the quantity in millions? Send all its digits",
-            "金額が数量×単価の100万倍です。数量は百万単位にせず、すべての桁を入力してください。",
-        ),
-    ),
+    Decimal("0.01"): ("100 times", "unit_percent"),
+    Decimal("100"): ("1/100 of", "unit_amount_in_cents"),
+    Decimal("0.001"): ("1,000 times", "unit_amount_in_thousands"),
+    Decimal("1000"): ("1/1,000 of", "unit_quantity_in_thousands"),
+    Decimal("0.0001"): ("10,000 times", "unit_price_per_10000"),
+    Decimal("10000"): ("1/10,000 of", "unit_quantity_in_10000s"),
+    Decimal("0.000001"): ("1,000,000 times", "unit_amount_in_millions"),
+    Decimal("1000000"): ("1/1,000,000 of", "unit_quantity_in_millions"),
 }
-"""By what the stated amount is a multiple of quantity x price."""
-_MULTIPLIER: Final = Cause(
-    "multipliers and factors are not handled: confirm this trade outside of this network",
-    "金額に乗数またはファクターが掛かっています。この約定はネットワーク外で照合してください。",
-)
-_TWO_UNITS: Final = Cause(
-    "is one of the two in pence, percent or thousands? Send both in the same unit",
-    "ファンドと約定全体の単価、または約定代金と受渡金額で桁が異なります。同じ単位で入力してください。",
-)
-FIXED_AMOUNT: Final = Cause(
-    "send the price itself, with 423=2 if it is per unit or 423=1 if it is in percent of the face amount",
-    "423=3（固定額）は単価として扱えません。1単位あたりなら423=2、額面に対する%なら423=1を指定してください。",
-)
-_CAUSES: Final = (
-    *_PENCE.values(),
-    *(cause for _, cause in _BY_FACTOR.values()),
-    _MULTIPLIER,
-    _TWO_UNITS,
-    FIXED_AMOUNT,
-)
+"""By what the stated amount is a multiple of quantity x price: the ratio, and the likely cause's code."""
 
 
 class StatedAmount(NamedTuple):
@@ -189,7 +105,7 @@ def net_fault(fund: FundFigures, side: Side) -> str:
     net = _net_amount_of(fund, side)
     bare = _CONTEXT.subtract(net.amount, net.added)
     words = _unit_change(fund.gross.amount, bare) if fund.gross is not None else ""
-    return words and f"the gross amount is about {words} the net amount: {_TWO_UNITS.english}"
+    return words and CodedText("unit_net", ratio=words)
 
 
 def _unit_change(base: Decimal, figure: Decimal) -> str:
@@ -203,8 +119,8 @@ def _price_problems(path: str, part: Allocation | FundFigures, block: BlockFigur
     if own is None or own.value == average.value or own.currency != average.currency:
         return
     if words := _unit_change(average.value, own.value):
-        text = f"the price of the block is about {words} this price: {_TWO_UNITS.english}"
-        yield Problem(field=path, value=plain(own.value), rule=Rule.SUM, text=text, path=path)
+        text = CodedText("unit_price", ratio=words)
+        yield build_problem(field=path, value=plain(own.value), rule=Rule.SUM, text=text, path=path)
 
 
 def _problems(
@@ -213,7 +129,7 @@ def _problems(
     text = scale_fault(stated, multipliers) if stated.currency == part.price.currency else ""
     if text:
         path = f"{place}.{stated.name}.amount"
-        yield Problem(field=path, value=plain(stated.amount), rule=Rule.SUM, text=text, path=path)
+        yield build_problem(field=path, value=plain(stated.amount), rule=Rule.SUM, text=text, path=path)
 
 
 def scale_fault(stated: StatedAmount, multipliers: Mapping[str, Decimal] = _NO_MULTIPLIERS) -> str:
@@ -236,17 +152,17 @@ def scale_fault(stated: StatedAmount, multipliers: Mapping[str, Decimal] = _NO_M
 
         if abs(bare - stated.value) <= unit:
             return ""
-        product = f"quantity x price is {plain(stated.value.quantize(unit))}"
+        product = {"product": plain(stated.value.quantize(unit)), "amount": stated.name}
         for field, multiplier in multipliers.items():
             if fits(multiplier):
-                times = f"the {stated.name} amount is that times {plain(multiplier)} ({field})"
-                return f"{product}, and {times}; {_MULTIPLIER.english}"
+                return CodedText("unit_multiplier", multiplier=plain(multiplier), field=field, **product)
         if _is_near(bare, stated.value):
             return ""
         for factor, (words, cause) in _BY_FACTOR.items():
             if stated.value * factor * NEAR >= unit and (fits(factor) or is_near(factor)):
-                likely = _PENCE.get(stated.currency, cause) if cause is _PERCENT else cause
-                return f"{product}, about {words} the {stated.name} amount: {likely.english}"
+                return CodedText(
+                    "unit_mismatch", ratio=words, cause=_cause(cause, stated.currency), **product
+                )
     return ""
 
 
@@ -254,6 +170,13 @@ def _is_near(figure: Decimal, expected: Decimal) -> bool:
     return expected / NEAR < figure < expected * NEAR
 
 
-def cause_of(problem: Problem) -> Cause | None:
-    """Return the cause that a problem of this module names; None for other problems."""
-    return next((cause for cause in _CAUSES if problem.text.endswith(cause.english)), None)
+def _cause(code: str, currency: str) -> CodedText:
+    """Name the likely cause: a price 100 times too high is in the minor unit, where markets quote so."""
+    if code == "unit_percent" and currency in QUOTED_IN_MINOR_UNITS:
+        return CodedText("unit_minor_price", **unit_names(currency))
+    return CodedText(code)
+
+
+def is_scale_problem(problem: Problem) -> bool:
+    """Return whether a problem names a change of unit."""
+    return isinstance(problem.text, CodedText) and problem.text.code.startswith("unit_")

@@ -9,9 +9,11 @@ from collections.abc import Iterator, Sequence
 from decimal import Decimal
 from typing import Final, NamedTuple
 
+from adapters.bounded_problem import build_problem
 from adapters.format import Decoded
 from adapters.mapping.paths import Getter, Tree, getter, parse_path
 from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, Level, MappingFile
+from adapters.messages import CodedText
 from canonical.amounts import Price
 from canonical.message import Message
 from canonical.problems import Problem, Rule
@@ -19,12 +21,9 @@ from canonical.settlement.quantity_type import FACE_PRICE_MAX, KindStatement
 from node.clients.defaults import PERCENT, PRICE_BY
 from node.clients.fix_amounts import confirms_price, positive_number
 from node.clients.minor_units import QUOTED_IN_MINOR_UNITS
-from node.clients.scale import FIXED_AMOUNT
 
 KIND: Final = "@kind"
 """The key of the statement in a submission's echo. Submissions of earlier releases have none."""
-
-ASK_FOR_PRICE_TYPE: Final = "send 423=1 for a price in percent of the face amount, or 423=2 for one per unit"
 
 _FIX, _MT, _ISO = "fix", "swift_mt", "iso20022"
 _SECURITY_TYPES: Final = {  # FIX 167, versions 4.2 to 5.0 SP2, then the words that firms send instead
@@ -248,12 +247,17 @@ def missing_price_type(
     if (is_face_price or not is_debt) and confirms_price(fields, messages, exactly=is_face_price):
         return
     if is_fixed:
-        text = f"no amount confirms this fixed amount as a price per unit: {FIXED_AMOUNT.english}"
-        yield Problem(field=_PRICE_TYPE, value="3", rule=Rule.UNSUPPORTED, text=text, line=parts[0].line)
+        text = CodedText("unit_fixed_amount")
+        yield build_problem(
+            field=_PRICE_TYPE, value="3", rule=Rule.UNSUPPORTED, text=text, line=parts[0].line
+        )
     else:
-        says = f"tag {tag} says that this is" if is_debt else f"tag {sign} suggests"
-        text = f"{says} a bond or bill, and its price has no unit: {ASK_FOR_PRICE_TYPE}"
-        yield Problem(field=_PRICE_TYPE, rule=Rule.REQUIRED, text=text, line=parts[0].line)
+        text = (
+            CodedText("unit_bond_price", tag=tag)
+            if is_debt
+            else CodedText("unit_likely_bond_price", tag=sign)
+        )
+        yield build_problem(field=_PRICE_TYPE, rule=Rule.REQUIRED, text=text, line=parts[0].line)
 
 
 def stated_multipliers(mapping: MappingFile, head: Decoded) -> dict[str, Decimal]:

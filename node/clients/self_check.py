@@ -66,6 +66,6 @@ def _with_unit_cause(problem: Problem, document: Tree) -> Problem:
 def _capitalised_minor_units(parts: Sequence[Decoded], said: Read) -> list[Problem]:
     """Find codes such as GBp, which a lenient format has capitalised like any other code."""
     currencies = (price.currency for price in prices_in(said.messages))
-    if QUOTED_IN_MINOR_UNITS.keys().isdisjoint(currencies):
+    if QUOTED_IN_MINOR_UNITS.isdisjoint(currencies):
         return []
     return [with_minor_unit_advice(one) for part in parts for one in part.objections if minor_unit_in(one)]

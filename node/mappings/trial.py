@@ -35,7 +35,7 @@ from node.base.printed import PrintedModel
 from node.clients.code_lookup import Directory
 from node.clients.defaults import DoubleCheck
 from node.clients.parsing import text_at
-from node.clients.scale import cause_of
+from node.clients.scale import is_scale_problem
 from node.clients.self_check import self_checked
 from node.inbound.multipart import place_of_part
 from node.mappings.chosen import ChosenMapping, NoMappingError
@@ -176,7 +176,7 @@ def _tried(chosen: ChosenMapping, parts: Sequence[Decoded], complete: Complete) 
     goes_on = _goes_on(chosen.mapping.parts, parts)
     if goes_on:  # the rest of the sum comes with the other parts
         said = replace(
-            said, problems=tuple(p for p in said.problems if p.rule is not Rule.SUM or cause_of(p))
+            said, problems=tuple(p for p in said.problems if p.rule is not Rule.SUM or is_scale_problem(p))
         )
     return TriedMessage(
         line=parts[0].line,

@@ -1,13 +1,10 @@
-"""What is wrong with a message, in Japanese: by the rule that was broken, and by what stands where."""
+"""What is wrong with a message, in Japanese: by its code, or else by its rule and its field."""
 
 import re
 from typing import Final
 
-from adapters.messages import render
+from adapters.messages import CodedText, render
 from canonical.problems import Problem, Rule
-from node.clients.minor_units import minor_unit_in
-from node.clients.scale import cause_of
-from node.clients.security_kind import ASK_FOR_PRICE_TYPE
 
 NO_FIELDS: Final = ("file", "row", "message")
 """What a problem names as its field where it stands at none."""
@@ -35,17 +32,9 @@ def _fault_of(problem: Problem) -> str:
 
 
 def of_units(problem: Problem) -> str:
-    """Translate a problem with the unit of a price or an amount; empty for other problems."""
-    if (cause := cause_of(problem)) is not None:
-        return cause.japanese
-    if (unit := minor_unit_in(problem)) is not None:
-        return (
-            f"{unit.minor_ja}建ては使えません。通貨を{unit.currency}とし、単価を100で割って、"
-            f"金額も{unit.major_ja}建てにしてください。"
-        )
-    if problem.text.endswith(ASK_FOR_PRICE_TYPE):
-        return "債券の単価の単位が不明です。額面に対する%なら423=1、1単位あたりなら423=2を指定してください。"
-    return ""
+    """Translate a problem that has a code, as those with units do; empty for other problems."""
+    text = problem.text
+    return render("ja", text.code, **text.parameters) if isinstance(text, CodedText) else ""
 
 
 def _malformed(problem: Problem) -> str:

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from canonical.contracts.facade import half_key
 from canonical.message import Role
-from canonical.problems import Problem
+from node.clients.refusal_log import load_problems
 from node.history.fate import came_as
 from node.inspection.said_at import Hours
 from node.inspection.view import View
@@ -26,7 +26,7 @@ KEPT_MAX = 1_000  # of them, which were read before
 NUMBER_CHARACTERS_MIN = 4  # of an order's number: shorter ones stand everywhere
 
 _REFUSED = """
-    SELECT refused.id, refused.reference, refused.at, problems, raw.id, raw.origin
+    SELECT refused.id, refused.reference, refused.at, problems, codes, raw.id, raw.origin
     FROM refused JOIN submission USING (source, client) JOIN raw ON raw.id = submission.raw
     WHERE refused.at >= ? AND refused.client IN (SELECT value FROM json_each(?))
     ORDER BY refused.at DESC LIMIT ?
@@ -75,14 +75,14 @@ class Refusals:
         own = [one.name for one in clients if not one.drop_copy and not one.instructions]
         known, found = self._known.get(institution, {}), {}
         rows: dict[int, list[bytes]] = {}
-        for name, reference, at, problems, raw, origin in each(
+        for name, reference, at, problems, codes, raw, origin in each(
             view.connection, _REFUSED, since, json.dumps(own), LOOKED_AT_MAX
         ):
             if name not in known:
                 if raw not in rows:
                     rows[raw] = _rows(view, raw)
                 called = came_as(origin)
-                told = tuple(Problem.model_validate(each) for each in json.loads(problems))
+                told = load_problems(problems, codes)
                 refusal = Refusal(reference if called == origin else called, moment(at), told)
                 known[name] = Refused(refusal, reference, at, *_said(rows[raw], reference.encode()))
             found[name] = known[name]
