@@ -8,15 +8,13 @@ from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from operator import itemgetter
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Any, TypeAlias
 
 from adapters.mapping.paths import ABSENT, PRESENT, Getter, Path, PlaceCondition, Tree, parse_path, setter
 from adapters.mapping.paths import Step as PathStep
 from adapters.mapping.paths import Test as EntryTest
-from adapters.mapping.steps import Step, Test, straight_step
-
-if TYPE_CHECKING:
-    from adapters.mapping.rules import FieldRule, GroupRule, Level
+from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, Level
+from adapters.mapping.steps import Step, Test, compile_steps, straight_step
 
 Shape: TypeAlias = Any
 """Of a text: None, or the text itself where it is empty or chooses among entries. Of a part: its names, each
@@ -26,7 +24,6 @@ ENTRIES, ANY = ("entries",), ("any",)
 ENTRIES_MAX = 20  # of a list that is looked into
 SHAPES_KEPT_MAX = 500
 
-HERE, PARENT = "@", ".."
 Chain: TypeAlias = tuple[str | int, ...]
 """The names and numbers that lead to one value."""
 
@@ -36,7 +33,7 @@ class Plan:
     """The steps of one level, and its groups; those without a plan look for their entries."""
 
     steps: tuple[Step, ...]
-    groups: tuple[tuple["GroupRule", "GroupPlan | None"], ...]
+    groups: tuple[tuple[GroupRule, "GroupPlan | None"], ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,10 +64,10 @@ def _shape_within(value: Any, choosing: AbstractSet[str]) -> Shape:
     return (ENTRIES, *[shape_of(entry, choosing) for entry in value])
 
 
-def plan_of(level: "Level", shape: Shape) -> Plan:
+def plan_of(level: Level, shape: Shape) -> Plan:
     """What `level` has to do in a tree of this shape."""
     rules = (rule for rule in level.field if rule.reads)
-    steps = [_step(rule, step, shape) for rule, (_, step) in zip(rules, level.steps, strict=True)]
+    steps = [_step(rule, step, shape) for rule, (_, step) in zip(rules, compile_steps(level), strict=True)]
     groups = [
         (group, _group_plan(group, shape))
         for group in level.group
@@ -82,7 +79,7 @@ def plan_of(level: "Level", shape: Shape) -> Plan:
     )
 
 
-def _group_plan(group: "GroupRule", shape: Shape) -> GroupPlan | None:
+def _group_plan(group: GroupRule, shape: Shape) -> GroupPlan | None:
     """None where the group has to look for itself."""
     chains = [()] if group.at == HERE else _chains(group.at_path, shape)
     if chains is None or group.reads_parent or (group.required and not chains):
@@ -191,7 +188,7 @@ def _test(condition: PlaceCondition, shape: Shape) -> Test:
     return holds
 
 
-def _step(rule: "FieldRule", step: Step, shape: Shape) -> Step | None:
+def _step(rule: FieldRule, step: Step, shape: Shape) -> Step | None:
     """What a rule has to do; None for nothing. step: what it does in any message."""
     if not _may_hold(rule.conditions, shape):
         return None
@@ -210,14 +207,14 @@ def _step(rule: "FieldRule", step: Step, shape: Shape) -> Step | None:
     return _straight_step(rule, places, shape) or step
 
 
-def _only_compares(rule: "FieldRule") -> bool:
+def _only_compares(rule: FieldRule) -> bool:
     """Whether a rule minds nothing but a second value."""
     return rule.convert == "same" or (
         rule.single and rule.goes_nowhere and not rule.codes and rule.convert == "text"
     )
 
 
-def _straight_step(rule: "FieldRule", places: Sequence[Sequence[Chain]], shape: Shape) -> Step | None:
+def _straight_step(rule: FieldRule, places: Sequence[Sequence[Chain]], shape: Shape) -> Step | None:
     """The step of a rule whose values are known to be there; None where it has to look for itself."""
     get: Getter
     if rule.converter.takes == "all":

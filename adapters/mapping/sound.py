@@ -13,7 +13,7 @@ from adapters.mapping.currency import OF_OTHER_PARTS
 from adapters.mapping.paths import Path, Tree
 from adapters.mapping.plan import SHAPES_KEPT_MAX, Plan, plan_of, shape_of
 from adapters.mapping.rules import HERE, PARENT, GroupRule, Level, MappingFile
-from adapters.mapping.steps import UnsoundError, in_currency
+from adapters.mapping.steps import UnsoundError, compile_steps, in_currency
 
 
 def sound_document(
@@ -36,7 +36,7 @@ def _plan(mapping: MappingFile, native: Fields, given: Mapping[str, str], fields
     plans, choosing = mapping.plans, mapping.choosing_names
     shape = native.shape if isinstance(native, FieldsOfShape) else shape_of(native, choosing)
     key = shape, shape_of(given, choosing)
-    plan = plans.get(key)
+    plan: Plan | None = plans.get(key)
     if plan is None:
         if len(plans) >= SHAPES_KEPT_MAX:
             plans.clear()
@@ -57,7 +57,7 @@ def _read_level(
         for step in plan.steps:
             step(native, canonical, options)
     else:
-        for name, step in rules.steps:
+        for name, step in compile_steps(rules):
             if not name or name in native:
                 step(native, canonical, options)
     for group, of_group in plan.groups if plan is not None else rules.groups_read:

@@ -6,15 +6,13 @@ with care, by the rules themselves. So what a rule asks for costs only where it 
 
 from collections.abc import Callable, Sequence
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Any, TypeAlias
 
 from adapters.mapping.converters import ConversionError, Options
 from adapters.mapping.paths import Getter, Setter, Tree, find, getter, setter
+from adapters.mapping.rules import FieldRule, Level
 from canonical.currencies import MINOR_UNITS
 from canonical.problems import Rule
-
-if TYPE_CHECKING:
-    from adapters.mapping.rules import FieldRule
 
 Step: TypeAlias = Callable[[Tree, Tree, Options], None]
 """Reads one field of a native tree into a canonical one."""
@@ -28,7 +26,14 @@ class UnsoundError(Exception):
     """A message is not what the mapping expects."""
 
 
-def step_of(rule: "FieldRule") -> tuple[str, Step]:
+def compile_steps(level: Level) -> Sequence[tuple[str, Step]]:
+    """Return the steps of a level's reading rules. They are compiled once, and kept on the level."""
+    if not level.steps:
+        level.steps[:] = [_named_step(rule) for rule in level.field if rule.reads]
+    return level.steps
+
+
+def _named_step(rule: FieldRule) -> tuple[str, Step]:
     """The step of one rule, and the native name without which there is nothing to do; empty for none."""
     asks_more = rule.when or rule.currency or rule.nothing or rule.single or rule.adds
     names = {path[0].name for path in rule.at_paths}
@@ -38,7 +43,7 @@ def step_of(rule: "FieldRule") -> tuple[str, Step]:
     return name, _plain_step(rule) if is_plain else _step(rule)
 
 
-def _plain_step(rule: "FieldRule") -> Step:
+def _plain_step(rule: FieldRule) -> Step:
     """Of a rule that joins one native and one canonical field, and asks for nothing else, as most do."""
     name, decode, needed, default = rule.plain_at, rule.decode, rule.required, rule.default
     if len(rule.plain_to) == 1 and default is None and not needed:
@@ -72,7 +77,7 @@ def _plainest_step(name: str, to: str, decode: Callable[[str, Options], Any]) ->
     return step
 
 
-def _step(rule: "FieldRule") -> Step:
+def _step(rule: FieldRule) -> Step:
     conditions, decode, needed, default = rule.conditions, rule.decode, rule.required, rule.default
     is_single_place = len(rule.getters) == 1 and not rule.nothing and rule.converter.takes != "all"
     get, takes = rule.getters[0] if is_single_place else rule.looked_up, rule.takes
@@ -124,7 +129,7 @@ def straight_step(
     return step
 
 
-def _added(rule: "FieldRule") -> Setter:
+def _added(rule: FieldRule) -> Setter:
     """Of a text that goes behind one that stands there already."""
     path, between = rule.to_paths[0], rule.adds
     get, put_in = getter(path), setter(path)

@@ -128,7 +128,7 @@ def _sets_account(mapping: MappingFile) -> bool:
 
 def _compare_own_layout(mapping: MappingFile, messages: Sequence[Decoded], document: Tree) -> Iterator[str]:
     """Yield the fields that the mapping writes and that do not come back as the instruction has them."""
-    for rule, _ in mapping.fields_written:
+    for rule in mapping.fields_written:
         if rule.to_paths[0][0].name not in _CHECKED or rule.converter.gathers:
             continue
         if all(condition.holds(document) for condition in rule.write_conditions):
