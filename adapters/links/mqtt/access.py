@@ -5,14 +5,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from adapters.errors import YakujoError
 from adapters.secret_files import secret_text_in
 from adapters.unreadable import unreadable
-
-if TYPE_CHECKING:
-    from adapters.links.mqtt.settings import MqttLinkSettings
 
 
 class AccessError(YakujoError):
@@ -31,37 +27,27 @@ class BrokerAccess:
     tls: ssl.SSLContext | None
 
 
-def access(settings: "MqttLinkSettings") -> BrokerAccess:
-    """To a broker that somebody else runs. Raises AccessError or SecretFileError."""
-    password = secret_text_in(settings.password_file) if settings.password_file else None
-    is_new = settings.version == "5"
-    return BrokerAccess(settings.host, settings.port, is_new, settings.user or None, password, _tls(settings))
-
-
-def own_access(settings: "MqttLinkSettings", user: str, password: str) -> BrokerAccess:
+def own_access(port: int, certificate_file: Path | None, user: str, password: str) -> BrokerAccess:
     """To the broker that the node runs itself, whose certificate it has."""
     context = None
-    if settings.certificate_file:
+    if certificate_file:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname = False  # it is for the name by which clients know this machine
         context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
-        _load(settings.certificate_file, partial(context.load_verify_locations, settings.certificate_file))
-    return BrokerAccess("127.0.0.1", settings.port, False, user, password, context)  # noqa: FBT003 - see `is_new`
+        _load(certificate_file, partial(context.load_verify_locations, certificate_file))
+    return BrokerAccess("127.0.0.1", port, False, user, password, context)  # noqa: FBT003 - see `is_new`
 
 
-def _tls(settings: "MqttLinkSettings") -> ssl.SSLContext | None:
-    """How the connection is encrypted; None where it is not."""
-    if not (settings.tls or settings.ca_file or settings.certificate_file):
-        return None
+def load_tls(ca_file: Path | None, certificate_file: Path | None, key_file: Path | None) -> ssl.SSLContext:
+    """Load the TLS context for an external broker. Without `ca_file` it trusts the system's certificates."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    if settings.ca_file:
-        _load(settings.ca_file, partial(context.load_verify_locations, settings.ca_file))
+    if ca_file:
+        _load(ca_file, partial(context.load_verify_locations, ca_file))
     else:
         context.load_default_certs()
-    if settings.certificate_file and settings.key_file:
-        secret_text_in(settings.key_file)  # nobody else may read it
-        chain = partial(context.load_cert_chain, settings.certificate_file, settings.key_file)
-        _load(settings.certificate_file, chain)
+    if certificate_file and key_file:
+        secret_text_in(key_file)  # nobody else may read it
+        _load(certificate_file, partial(context.load_cert_chain, certificate_file, key_file))
     return context
 
 

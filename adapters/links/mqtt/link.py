@@ -16,10 +16,9 @@ from typing import TYPE_CHECKING
 from adapters.client_tasks import ClientTasks
 from adapters.errors import YakujoError
 from adapters.link import Delivery, Receive, Refusals
-from adapters.links.mqtt.access import access
 from adapters.links.mqtt.arrivals import MqttOrigins
 from adapters.links.mqtt.own_broker import OwnBroker, check_own
-from adapters.links.mqtt.settings import MqttLinkSettings
+from adapters.links.mqtt.settings import MqttLinkSettings, access
 
 if TYPE_CHECKING:
     from adapters.links.mqtt.session import MqttSession

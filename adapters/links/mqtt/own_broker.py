@@ -60,7 +60,8 @@ class OwnBroker:
 
     def access(self, client: str) -> BrokerAccess:
         """How the node gets into a client's account. Raises AccessError."""
-        return own_access(self.clients[client], f"{_NODE}{client}", self._password)
+        settings = self.clients[client]
+        return own_access(settings.port, settings.certificate_file, f"{_NODE}{client}", self._password)
 
     async def run(self) -> None:
         """Keep it running until cancelled."""

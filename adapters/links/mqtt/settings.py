@@ -9,7 +9,8 @@ from typing_extensions import override
 
 from adapters.errors import YakujoError
 from adapters.link import LinkSettings
-from adapters.links.mqtt.access import access
+from adapters.links.mqtt.access import BrokerAccess, load_tls
+from adapters.secret_files import secret_text_in
 from adapters.settings_text import HOST, like
 
 Topic = Annotated[
@@ -116,6 +117,16 @@ class MqttLinkSettings(LinkSettings):
         )
         what = "tls or ca_file" if self.host else "certificate_file and key_file"
         return f"trades and passwords travel to {self.address} in clear: give {what}" if is_open else ""
+
+
+def access(settings: MqttLinkSettings) -> BrokerAccess:
+    """Load the password and certificates for an external broker. Raises AccessError or SecretFileError."""
+    password = secret_text_in(settings.password_file) if settings.password_file else None
+    tls = None
+    if settings.tls or settings.ca_file or settings.certificate_file:
+        tls = load_tls(settings.ca_file, settings.certificate_file, settings.key_file)
+    is_new = settings.version == "5"
+    return BrokerAccess(settings.host, settings.port, is_new, settings.user or None, password, tls)
 
 
 def _is_near(host: str) -> bool:
