@@ -13,7 +13,6 @@ from adapters.errors import YakujoError
 from adapters.format import Decoded, Format, FormatSettings
 from adapters.mapping.file import MappingError, load_mapping
 from adapters.mapping.rules import MappingFile
-from canonical.problems import Problem
 from node.setup.settings import ClientSettings, client_in
 from node.setup.shipped import shared_folder
 
@@ -174,8 +173,3 @@ def _known_settings(kind: str) -> tuple[FormatSettings, ...]:
             found.append(client.whole_format)
     default = FORMATS[kind].model_validate({"kind": kind})
     return (default, *(one for one in found if one != default))
-
-
-def first_problem(messages: tuple[Decoded, ...]) -> Problem | None:
-    """What a format finds wrong first."""
-    return next((problem for one in messages for problem in one.problems), None)

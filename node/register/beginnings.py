@@ -26,10 +26,6 @@ class Beginnings:
         """Note that two institutions have begun their relationship at a position."""
         self._begun[broker, investor] = position
 
-    def was_founded_with(self, lei: str, sp: str) -> bool:
-        """Whether the SP has acted for the institution since it is in the network."""
-        return self._founding(lei, sp) is not None
-
     def knows_all(self, sp: str, broker: str, investor: str, held: Collection[str] | None = None) -> bool:
         """Whether the SP has acted for one of the two since they confirm trades with one another.
 

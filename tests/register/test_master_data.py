@@ -67,7 +67,7 @@ def test_members_admit_an_institution_with_its_relationships(register: Register)
     assert register.at(2).by_lei.keys() == register.genesis.by_lei.keys()
     assert register.rules_for(BROKER, NEW, DAY, 3).provisional_after_seconds is None
     assert "already" in refusal(register, ADMISSION)
-    assert not register.beginnings.was_founded_with(NEW, "sp3")
+    assert not register.beginnings.knows_all("sp3", BROKER, NEW)
 
 
 def test_an_institution_that_cannot_be_is_refused(register: Register):
