@@ -11,10 +11,10 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
+from adapters.rate_limit import RateLimiter
 from node.people.codes import Codes
 from node.people.passwords import USUAL, Cost, hash_of, is_password
 from node.people.sign_ins import SignIns, Way
-from node.people.tries import Tries
 
 TRIES = 10  # at once, by address, and from a known browser
 TRY_SECONDS = 30.0
@@ -64,9 +64,9 @@ class Door:
     ) -> None:
         self._sign_ins = sign_ins
         self._codes = codes
-        self._of_browsers = Tries(TRIES, TRY_SECONDS, clock)
-        self._of_addresses = Tries(TRIES, TRY_SECONDS, clock)
-        self._of_people = Tries(TRIES_FOR_PERSON, TRY_SECONDS, clock)
+        self._of_browsers = RateLimiter(TRIES, TRY_SECONDS, clock)
+        self._of_addresses = RateLimiter(TRIES, TRY_SECONDS, clock)
+        self._of_people = RateLimiter(TRIES_FOR_PERSON, TRY_SECONDS, clock)
         self._known, self._strangers = _Lane("known browsers"), _Lane("strangers")
         self._cost = cost
 

@@ -121,4 +121,4 @@ def test_strangers_have_a_rate_for_each_address():
     for number in range(1_000):
         now[0] += 1
         assert is_let_in(stranger(f"203.0.113.{number}"))
-    assert len(admission._left) < 20
+    assert len(admission._rates) < 20

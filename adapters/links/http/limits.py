@@ -7,10 +7,10 @@ from contextlib import contextmanager
 from pydantic import BaseModel, ConfigDict, Field
 
 from adapters.links.http.call import refused
+from adapters.rate_limit import RateLimiter
 
 CALLS_PER_CLIENT_MAX = 8
 RETRY_SECONDS = 1
-TIDY_SECONDS = 10.0  # after which those are forgotten who have asked nothing for long
 _AGAIN = {"Retry-After": str(RETRY_SECONDS)}
 _ADDRESS = "address "
 
@@ -52,12 +52,9 @@ class RequestLimits:
 
     def __init__(self, limits: HttpLimits, clock: Callable[[], float]) -> None:
         self._limits = limits
-        self._clock = clock
         self._under_way: Counter[str] = Counter()
         self._streams: Counter[str] = Counter()
-        self._left: dict[str, tuple[float, float]] = {}
-        """By client: how many requests may come at once, and as of when."""
-        self._tidied = clock()
+        self._rates = RateLimiter(limits.burst, 1 / limits.calls_per_second, clock)
 
     @contextmanager
     def admitted(self, client: str) -> Iterator[None]:
@@ -85,23 +82,10 @@ class RequestLimits:
             yield
 
     def _check_rate(self, client: str) -> None:
-        now = self._clock()
-        if now - self._tidied > TIDY_SECONDS:
-            self._tidied = now
-            self._left = {name: left for name, left in self._left.items() if not self._is_rested(left, now)}
-        left = self._left_now(self._left.get(client, (float(self._limits.burst), now)), now)
-        if left < 1:
-            wait = max(RETRY_SECONDS, round((1 - left) / self._limits.calls_per_second))
+        if wait := self._rates.wait(client):
             text = f"you send more than {self._limits.calls_per_second:g} requests a second: slow down"
-            raise refused(429, text, headers={"Retry-After": str(wait)})
-        self._left[client] = (left - 1, now)
-
-    def _left_now(self, known: tuple[float, float], now: float) -> float:
-        left, since = known
-        return min(float(self._limits.burst), left + (now - since) * self._limits.calls_per_second)
-
-    def _is_rested(self, known: tuple[float, float], now: float) -> bool:
-        return self._left_now(known, now) >= self._limits.burst
+            raise refused(429, text, headers={"Retry-After": str(max(RETRY_SECONDS, round(wait)))})
+        self._rates.count(client)
 
 
 def _is_full(taken: Counter[str], client: str, count_max: int) -> bool:
