@@ -9,7 +9,7 @@ help:
 	@echo "make check   lint, form, types, tidiness"
 	@echo "make bundle  one archive that installs Yakujo on a machine without a network"
 	@echo "make try-installation  install that archive into an empty Debian by the lines of the docs (needs root)"
-	@echo "make try-upgrade  three members go over from an earlier release, RELEASE=COMMIT, under load, and one goes back"
+	@echo "make try-upgrade  three members go over from an earlier release, RELEASE=0.3.0 or a commit, under load, and one goes back"
 	@echo "make lock    write requirements/*.txt anew from pyproject.toml (needs uv)"
 	@echo "make clean   remove .venv and all caches of this checkout"
 

@@ -2,13 +2,14 @@
 
 import gc
 import sys
-from importlib.metadata import version
+
+from node.base.version import describe_version
 
 
 def main() -> None:
     """Run the command that was typed."""
     if sys.argv[1:] == ["--version"]:  # scripts ask for it, and need nothing else
-        print(f"yakujo {version('yakujo')}")
+        print(describe_version())
         return
     gc.disable()  # nothing that is imported is garbage: to look takes a fifth of a command's start
     from node.commands import app, typed_in  # noqa: PLC0415 - this imports much

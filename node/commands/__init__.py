@@ -10,7 +10,6 @@ import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from importlib import import_module
-from importlib.metadata import version
 from inspect import getdoc
 from io import TextIOWrapper
 from typing import Annotated, Any
@@ -20,6 +19,7 @@ import typer
 from adapters.errors import YakujoError
 from adapters.unreadable import unusable
 from node.base.exit_codes import NOT_DONE
+from node.base.version import describe_version
 from node.commands.first_screen import COMMANDS, FirstScreen
 
 TOGETHER = {
@@ -39,7 +39,7 @@ PURPOSE = "Trade confirmation between brokers and institutional investors over a
 
 def _tell(wanted: bool) -> None:  # noqa: FBT001 - the form of a callback
     if wanted:
-        print(f"yakujo {version('yakujo')}")
+        print(describe_version())
         raise typer.Exit
 
 

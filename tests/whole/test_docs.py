@@ -76,7 +76,7 @@ def test_the_first_screen_has_one_line_for_each_command(monkeypatch: pytest.Monk
     assert re.findall(r"^  ([a-z][a-z-]*)  +[A-Z]", shown, re.MULTILINE) == list(COMMANDS)
     assert not re.search(r"^ {10,}", shown, re.MULTILINE)
     assert yakujo().stderr == shown
-    assert re.fullmatch(r"yakujo \d+\.\d+\.\S+\n", yakujo("--version").stdout)
+    assert re.fullmatch(r"yakujo \d+\.\d+\.\S+ \(commit .+\)\n", yakujo("--version").stdout)
 
 
 @pytest.mark.parametrize("group", ["propose", "keys", "calendar", "rules", "fix", "map", "shadow", "alarm"])

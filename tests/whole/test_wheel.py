@@ -94,6 +94,8 @@ def test_the_lines_of_the_docs_install_it(wheel: zipfile.ZipFile, tmp_path: Path
     )
     assert done.returncode == 0, done.stdout + done.stderr
     assert "error" not in done.stdout
+    commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=ROOT, text=True)[:7]
+    assert f"yakujo {VERSION} (commit {commit}" in done.stdout
     unit = (tmp_path / "etc" / "systemd" / "system" / "yakujo.service").read_text()
     assert f"ExecStart={tmp_path}/opt/yakujo/bin/yakujo run /srv/yakujo\n" in unit
 

@@ -1,0 +1,52 @@
+"""The version and commit of this installation, as `yakujo --version` prints them.
+
+The build imports this module too, so it uses the standard library alone.
+"""
+
+import subprocess
+import tomllib
+from importlib.metadata import distribution
+from pathlib import Path
+
+import node
+
+ROOT = Path(node.__file__).resolve().parent.parent
+COMMIT_FILE = "commit"  # in a wheel's extra metadata
+GIT_SECONDS_MAX = 10
+
+
+def describe_version(root: Path = ROOT) -> str:
+    """Return a line such as "yakujo 0.4.0 (commit 1a2b3c4)". root: the folder that holds the packages."""
+    version = _read_source_version(root)  # the metadata of an editable install can be out of date
+    if version is None:
+        installed = distribution("yakujo")
+        version, commit = installed.version, installed.read_text(f"extra_metadata/{COMMIT_FILE}")
+    else:
+        commit = find_commit(root)
+    return f"yakujo {version} (commit {commit or 'unknown'})"
+
+
+def _read_source_version(root: Path) -> str | None:
+    """Return the version in pyproject.toml; None if `root` is not Yakujo's source tree."""
+    file = root / "pyproject.toml"
+    project = tomllib.loads(file.read_text(encoding="utf-8")).get("project", {}) if file.is_file() else {}
+    return str(project["version"]) if project.get("name") == "yakujo" else None
+
+
+def find_commit(root: Path) -> str | None:
+    """Return a checkout's commit, marked if tracked files have changed; None if git cannot tell."""
+    if not (root / ".git").exists():  # git would answer for a repository further up
+        return None
+    try:
+        commit = _run_git(root, "rev-parse", "--short=7", "HEAD")
+        changes = _run_git(root, "status", "--porcelain", "--untracked-files=no")
+    except (OSError, subprocess.SubprocessError):
+        return None
+    return f"{commit} with local changes" if changes else commit
+
+
+def _run_git(root: Path, *arguments: str) -> str:
+    command = ["git", "--no-optional-locks", "-C", str(root), *arguments]
+    return subprocess.run(
+        command, capture_output=True, text=True, check=True, timeout=GIT_SECONDS_MAX
+    ).stdout.strip()
