@@ -5,7 +5,7 @@ The build imports this module too, so it uses the standard library alone.
 
 import subprocess
 import tomllib
-from importlib.metadata import distribution
+from importlib.metadata import distribution, distributions
 from pathlib import Path
 
 import node
@@ -19,7 +19,8 @@ def describe_version(root: Path = ROOT) -> str:
     """Return a line such as "yakujo 0.4.0 (commit 1a2b3c4)". root: the folder that holds the packages."""
     version = _read_source_version(root)  # the metadata of an editable install can be out of date
     if version is None:
-        installed = distribution("yakujo")
+        beside_the_code = distributions(name="yakujo", path=[str(root)])
+        installed = next(iter(beside_the_code), None) or distribution("yakujo")
         version, commit = installed.version, installed.read_text(f"extra_metadata/{COMMIT_FILE}")
     else:
         commit = find_commit(root)
