@@ -5,13 +5,16 @@ import unicodedata
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
+from functools import lru_cache
 
 from stdnum import isin, lei
 
+from adapters.formats.delimited.agreement import is_as_above
 from adapters.layout import Column
-from adapters.mapping.typed import day_of, plain_number
+from adapters.mapping.typed import day_of, is_dash, plain_number
 from canonical.currencies import MINOR_UNITS
-from node.mappings.names import NAMES, OTHER_DATES
+from node.mappings.hints import find_hints, strip_hints
+from node.mappings.names import NAMES, OTHER_DATES, OTHER_FIGURES, PEOPLE, ROW_NUMBERS, WHOLE_ONLY
 
 ACTION, EARLIER, CURRENCY, SECURITY = "action", "earlier", "currency", "terms/instrument"
 COUNTERPARTY = "counterparty"  # the broker or the asset manager, whichever the client is not
@@ -42,9 +45,15 @@ _SAYS_LITTLE = (
 )
 """Names that say of what they are only together with the part of a message in which they stand."""
 _NAMED_WHOLLY, _NAMED_PARTLY, _PART_ALONE = 3.0, 1.0, 0.5
+_NAMED_AS_ROW_NUMBER = 2.2
+_WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+|[^\W_A-Za-z0-9]+")
+_ACCENTS = re.compile("[\u0300-\u036f]")
+_WORDS_MAX = 12  # of a name
+_ODD_SHARE = 5  # one value in so many may be odd
+_FITTING_MIN = 3  # values that outweigh an odd one, in a column whose name says nothing
 
-BUY = ("B", "BUY", "買", "買付", "買い", "買付け", "BOT", "BOUGHT", "PURCHASE", "BUYI")
-SELL = ("S", "SELL", "売", "売付", "売り", "売付け", "SLD", "SOLD", "SALE", "SELL")
+BUY = ("B", "BUY", "買", "買付", "買い", "買付け", "BOT", "BOUGHT", "PURCHASE", "BUYI", "KAUF", "ACHAT")
+SELL = ("S", "SELL", "売", "売付", "売り", "売付け", "SLD", "SOLD", "SALE", "SELL", "VERKAUF", "VENTE")
 _CANCELLED = ("CANC", "CXL", "CNCL", "DELETE", "BUST", "REVERS", "VOID", "STORN", "取消", "取り消", "赤")
 _ACTION_CHARACTERS_MAX = 12  # of a word that says what a record does; a remark has more
 _SIDES = frozenset((*BUY, *SELL, "1", "2", "3"))
@@ -138,7 +147,7 @@ def guessed(columns: Sequence[Column]) -> list[Guess]:
         (score, number, column, to)
         for number, column in enumerate(columns)
         for to, names in NAMES.items()
-        if (score := _score(column, names)) and _all(column, FITS.get(to, bool)) and _may_be(column, to)
+        if (score := _score(column, names)) and _fits_name(column, to, score) and _may_be(column, to)
     ]
     taken: set[str] = set()
     for score, _, column, to in sorted(scored, key=lambda one: (-one[0], one[1])):
@@ -148,7 +157,7 @@ def guessed(columns: Sequence[Column]) -> list[Guess]:
             taken.add(column.place)
     for to, fits, what in _BY_VALUE:
         like = [c for c in columns if c.place not in taken and any(c.values) and "/" not in c.place]
-        like = [column for column in like if _all(column, fits) and _may_be(column, to)]
+        like = [column for column in like if mostly(column, fits, _FITTING_MIN) and _may_be(column, to)]
         if to == _SETTLEMENT and _TRADED in found:
             like = [column for column in like if _is_never_before(column, found[_TRADED].column)]
         if like and to not in found:
@@ -158,6 +167,7 @@ def guessed(columns: Sequence[Column]) -> list[Guess]:
         found[ACTION] = Guess(telling, ACTION, "some of its values cancel", is_sure=False)
         taken.add(telling.place)
     free = [c for c in columns if c.place not in taken and any(c.values) and _all(c, is_number)]
+    free = [column for column in free if _may_be(column, _GROSS)]
     for to, guess in by_sums(free[:_SUMMED_MAX], found).items():
         found.setdefault(to, guess)
     return sorted(found.values(), key=lambda guess: columns.index(guess.column))
@@ -169,9 +179,62 @@ def _cancels_some(column: Column, taken: Collection[str]) -> bool:
     return is_free and any(map(is_cancelled, column.values))
 
 
+def _fits_name(column: Column, to: str, score: float) -> bool:
+    """Return whether a column's values allow the meaning that its name suggests."""
+    fits = FITS.get(to, bool)
+    if to == ACTION:
+        return _all(column, fits)
+    return mostly(column, fits, 1 if score >= _NAMED_WHOLLY else _FITTING_MIN)
+
+
+def mostly(column: Column, fits: Callable[[str], bool], fitting_min: int = 1) -> bool:
+    """Return whether a column's values fit, but for a few odd ones beside at least `fitting_min` that do."""
+    odd_values = {value for value in set(column.values) if value and not fits(value)}
+    if not odd_values:
+        return True
+    blanks = {value for value in odd_values if is_blank(value)}
+    odd = sum(value in odd_values and value not in blanks for value in column.values)
+    fitting = sum(bool(value) and value not in odd_values for value in column.values)
+    if not odd:
+        return fitting > 0 or fitting_min == 1
+    return fitting >= fitting_min and odd <= max(1, fitting // _ODD_SHARE)
+
+
+def is_blank(text: str) -> bool:
+    """Return whether a cell has no value of its own: it is empty, a dash or a ditto mark."""
+    return not text or is_dash(text) or is_as_above(text)
+
+
 def _may_be(column: Column, to: str) -> bool:
-    """Whether a column can have a meaning, by its name: some dates are none of the trade."""
-    return to not in (_TRADED, _SETTLEMENT) or plain(column.name) not in OTHER_DATES.split()
+    """Return whether a column's name allows a meaning: an order's date or limit is not the trade's."""
+    if to in (_TRADED, _SETTLEMENT):
+        return plain(_without_accents(column.name)) not in OTHER_DATES.split()
+    if _has_word(column.name, PEOPLE):
+        return to == "remarks"
+    if FITS.get(to) is not is_number:
+        return True
+    is_rate = to != _PRICE and find_hints(column.name).is_percent
+    return not is_rate and not _has_word(column.name, OTHER_FIGURES)
+
+
+def _has_word(name: str, words: str) -> bool:
+    return any(_contains(name, word) for word in words.split())
+
+
+def _contains(name: str, known: str) -> bool:
+    """Return whether a name has a known one as whole words. Japanese has no spaces: any part counts."""
+    return known in _join_words(name) if known.isascii() else known in plain(name)
+
+
+@lru_cache(maxsize=1024)
+def _join_words(name: str) -> frozenset[str]:
+    """Return each run of a name's words: "avg", "px" and "avgpx" for "AvgPx"."""
+    words = [word.casefold() for word in _WORD.findall(_without_accents(name))[:_WORDS_MAX]]
+    return frozenset("".join(words[start:end]) for end in range(len(words) + 1) for start in range(end))
+
+
+def _without_accents(name: str) -> str:
+    return unicodedata.normalize("NFC", _ACCENTS.sub("", unicodedata.normalize("NFKD", name)))
 
 
 def _is_never_before(column: Column, other: Column) -> bool:
@@ -203,7 +266,7 @@ def _score(column: Column, known: str) -> float:
         part, own = part or column.group.rpartition("/")[2], own.removeprefix(_ATTRIBUTE)
     if part and plain(own) in _SAYS_LITTLE:  # the BIC of a broker: as a whole, else by the part alone
         is_for_all = any(column.values) and _all(column, lambda value: is_lei(value) or is_bic(value))
-        whole = _score_of(f"{part}{own}", known)
+        whole = _score_of(f"{part} {own}", known)
         return max(whole + (whole > 0 and is_for_all), _score_of(part, known) - _PART_ALONE)
     if part and plain(f"{own}{part}").removesuffix("s") in known.split():  # the trade's among the dates
         return _NAMED_WHOLLY
@@ -211,15 +274,25 @@ def _score(column: Column, known: str) -> float:
 
 
 def _score_of(name: str, known: str) -> float:
-    said = plain(name)
+    name, said = _simplify(name)
     if not said:
         return 0
     if not {said, *_spelt_otherwise(said)}.isdisjoint(known.split()):
-        return _NAMED_WHOLLY
+        return _NAMED_AS_ROW_NUMBER if said in ROW_NUMBERS.split() else _NAMED_WHOLLY
     inside = [one for one in known.split() if one in said and 2 * len(one) >= len(said)]
+    inside = [
+        one for one in inside if _contains(name, one) and one not in f"{WHOLE_ONLY} {ROW_NUMBERS}".split()
+    ]
     parts = [len(one) for one in inside if len(one) >= (_LETTERS_MIN if one.isascii() else _KANJI_MIN)]
     is_beside = said.endswith(_NAMES_OF_THINGS)
     return (_NAMED_PARTLY + max(parts) / len(said)) / (1 + is_beside) if parts else 0
+
+
+@lru_cache(maxsize=1024)
+def _simplify(name: str) -> tuple[str, str]:
+    """Return a name without units and accents: as words, and in the form of NAMES."""
+    words = _without_accents(strip_hints(name))
+    return words, plain(words)
 
 
 def _spelt_otherwise(said: str) -> set[str]:

@@ -137,14 +137,16 @@ def recognised(raw: bytes, layout: DelimitedLayout) -> DelimitedDialect:
     spaces = (f"{found.delimiter} ", f"{layout.quote} ")
     if not layout.quote or not (b"\0" in sample or any(each.encode() in sample for each in spaces)):
         return found
-    text, between, quote = (
-        sample.decode(found.encoding, "replace"),
-        re.escape(found.delimiter),
-        re.escape(layout.quote),
-    )
+    text = sample.decode(found.encoding, "replace")
+    return replace(found, is_spaced=has_spaced_quotes(text, found.delimiter, layout.quote))
+
+
+def has_spaced_quotes(text: str, delimiter: str, quote: str) -> bool:
+    """Return whether spaces stand between a delimiter and a quoted cell."""
+    between, quote = re.escape(delimiter), re.escape(quote)
     within = rf"{quote}[^{quote}\r\n]*{quote}"
     quoted = rf"{between} +{within} *(?:{between}|[\r\n]|$)|(?:{between}|^){within} +{between}"
-    return replace(found, is_spaced=bool(re.search(quoted, text)))
+    return bool(re.search(quoted, text))
 
 
 def quoted_cells(delimiter: str, marks: str) -> re.Pattern[str]:

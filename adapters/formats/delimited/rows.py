@@ -25,7 +25,7 @@ WHOLE_ROW: Final = "row"
 # Line ends as the csv module knows them. str.splitlines would also cut at U+2028, U+0085 and others.
 _LINE_PATTERN: Final = re.compile(r"[^\r\n]*(?:\r\n|\r|\n)|[^\r\n]+")
 _LINE_END: Final = re.compile(r"[\r\n]")
-_RARE_LINE_ENDS: Final[dict[int, str]] = dict.fromkeys((0x85, 0x2028, 0x2029), "\n")
+RARE_LINE_ENDS: Final[dict[int, str]] = dict.fromkeys((0x85, 0x2028, 0x2029), "\n")
 DOS_END_OF_FILE: Final = b"\x1a"
 
 ILLEGIBLE: Final = re.compile("[\0\ud800-\udfff]")
@@ -138,13 +138,11 @@ def row_characters_max(layout: DelimitedLayout) -> int:
 
 
 def _text(raw: bytes, layout: DelimitedLayout, reading: DelimitedDialect) -> str:
-    if len(raw) > layout.limits.bytes_max:
-        held = f"{len(raw):,} bytes, and the limit is {layout.limits.bytes_max:,}"
-        raise FileRefusedError(too_large(held, SPLIT))
+    check_size(raw, layout.limits.bytes_max)
     errors = "replace" if reading.encoding.startswith("utf-16") else "surrogateescape"
     text = raw.removesuffix(DOS_END_OF_FILE).decode(reading.encoding, errors)
     is_one_line = layout.header and _LINE_END.search(text.strip()) is None
-    return text.translate(_RARE_LINE_ENDS) if is_one_line else text
+    return text.translate(RARE_LINE_ENDS) if is_one_line else text
 
 
 def scan(lines: Iterator[str], layout: DelimitedLayout, before: int = 0) -> Iterator[DelimitedRow]:
@@ -240,6 +238,12 @@ def _misquoted(error: csv.Error, source: _Source, layout: DelimitedLayout) -> De
     pieces = source.first_text.rstrip("\r\n").split(layout.delimiter, layout.limits.columns_max)
     guess = [piece.strip(layout.quote)[: layout.limits.characters_max] for piece in pieces]
     return DelimitedRow(line, guess, problem)
+
+
+def check_size(raw: bytes, bytes_max: int) -> None:
+    """Raise FileRefusedError if the file has more bytes than the limit."""
+    if len(raw) > bytes_max:
+        raise FileRefusedError(too_large(f"{len(raw):,} bytes, and the limit is {bytes_max:,}", SPLIT))
 
 
 def check_limits(cells: list[str], line: int, layout: DelimitedLayout) -> None:

@@ -1,24 +1,20 @@
 """A first layout for a sample of a delimited file, as people save it."""
 
 import csv
-import unicodedata
-from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from adapters.formats.delimited.cells import QUOTES, said_in
+from adapters.formats.delimited.cells import said_in
 from adapters.formats.delimited.figures import columns_with_comma, pointed
 from adapters.formats.delimited.layout import LINE, ROWS, DelimitedLayout
-from adapters.formats.delimited.recognition import DELIMITERS, plain_name, quoted_cells
-from adapters.formats.delimited.rows import FileRefusedError, usual
+from adapters.formats.delimited.recognition import plain_name
+from adapters.formats.delimited.rows import FileRefusedError
 from adapters.formats.delimited.rows_of_no_trade import counted_in, is_of_numbers
+from adapters.formats.delimited.unknown_text import decode_text, find_delimiter, normalize_quotes
 from adapters.formats.delimited.workbook import is_workbook, sheets_of
 from adapters.layout import Column, Described, NativePlaces, Sketch
 
-_ENCODINGS: Final = ("utf-8-sig", "cp932", "euc_jp")
-_OTHER_DELIMITERS: Final = "~^:，、：；｜～"
-_OTHER_WIDTH_MIN: Final = 5  # of a table with one of these in each line: times have colons, too
 _WIDE: Final = str.maketrans("/[]@", "／［］＠")
 _USUAL: Final = (  # columns by which a workbook's sheet is known: those of trades, and of lists of fields
     *("約定日", "受渡日", "銘柄コード", "売買区分", "数量", "ファンドコード", "項目名", "バイト数", "桁数"),
@@ -39,9 +35,7 @@ _TOTALS: Final = frozenset(("合計", "総計", "小計", "total", "grandtotal",
 _WIDTH_MAX: Final = 16_384  # columns, as in Excel
 _HEADER_ROWS_MAX: Final = 50
 _ROWS_MAX: Final = 1_000  # more of them teach little
-_DAMAGED_MAX: Final = 5  # times as many characters beyond ASCII are sound, where a text is in UTF-8
 _COUNTED_BESIDES_MAX: Final = 2  # the header and the line itself
-_ROWS_MIN: Final = 2  # names and a trade
 _WIDTH_MIN: Final = 2  # of a table
 _NAMED_MIN: Final = 0.6  # of the columns: a title has fewer names
 
@@ -52,8 +46,8 @@ def sketch(raw: bytes, _: Described) -> Sketch | None:
     if is_workbook(raw):
         encoding, rows = "cp932", _of_workbook(raw)
     else:
-        encoding, text = _text(raw)
-        delimiter = _delimiter(text)
+        encoding, text = decode_text(raw)
+        delimiter = find_delimiter(text)
         if not delimiter or text.lstrip()[:1] in ("<", "{", "["):
             return None
         rows = _of_text(text, delimiter)
@@ -99,7 +93,7 @@ def sketch(raw: bytes, _: Described) -> Sketch | None:
 
 def _of_text(text: str, delimiter: str) -> list[list[str]]:
     """Return the rows that are not empty; none where a field is longer than the csv module takes."""
-    lines = csv.reader(_usually_quoted(text, delimiter), delimiter=delimiter)
+    lines = csv.reader(normalize_quotes(text, delimiter), delimiter=delimiter)
     try:
         return [[said_in(cell) for cell in row] for row in lines if any(cell.strip() for cell in row)]
     except csv.Error:
@@ -137,67 +131,6 @@ def _of_workbook(raw: bytes) -> list[list[str]]:
         return []
     found = max(sheets, key=lambda sheet: (not sheet.is_hidden, sheet.names), default=None)
     return [[said_in(cell) for cell in row.cells] for row in found.rows] if found else []
-
-
-def _text(raw: bytes) -> tuple[str, str]:
-    """The character set and the text: the first that fits the bytes and gives no rare characters."""
-    if raw.startswith((b"\xff\xfe", b"\xfe\xff")):
-        return "utf-16", raw.decode("utf-16", "replace")
-    found = []
-    nearly = raw.decode("utf-8", "replace")
-    if _DAMAGED_MAX * nearly.count("\ufffd") < len(nearly) - len(nearly.encode("ascii", "ignore")):
-        return "utf-8", nearly.removeprefix("\ufeff").removesuffix("\x1a")
-    for encoding in _ENCODINGS:
-        try:
-            text = raw.removesuffix(b"\x1a").decode(encoding)
-        except UnicodeDecodeError:
-            continue
-        found.append((_rare(text), encoding, text))
-        if encoding == "utf-8-sig":
-            break
-    if not found:
-        return "cp932", raw.decode("cp932", "replace")
-    _, encoding, text = min(found, key=lambda one: one[0])
-    return encoding.removesuffix("-sig"), text
-
-
-def _rare(text: str) -> int:
-    """How many half-width kana and private characters: another character set read wrongly has many."""
-    return sum("\uff61" <= letter <= "\uff9f" or unicodedata.category(letter) == "Co" for letter in text)
-
-
-def _delimiter(text: str) -> str:
-    """What parts most lines into equally many cells, or some into many; empty where nothing does.
-
-    Above a short list there may be more lines of titles than it has rows.
-    """
-    lines = [line for line in text.splitlines()[:_ROWS_MAX] if line.strip()]
-    best, found = 0, ""
-    for delimiter in (*DELIMITERS, *_OTHER_DELIMITERS):
-        try:
-            widths = Counter(len(row) for row in csv.reader(lines, delimiter=delimiter))
-        except csv.Error:  # a field is longer than the csv module takes
-            widths = Counter[int]()
-        width, often = max(widths.items(), key=lambda one: one[0] * one[1] * (one[0] > 1), default=(0, 0))
-        is_other = delimiter in _OTHER_DELIMITERS
-        if is_other and (width < _OTHER_WIDTH_MIN or often < len(lines)):
-            continue
-        is_table = 2 * often > len(lines) or (often >= _ROWS_MIN and width >= _OTHER_WIDTH_MIN)
-        if width >= _WIDTH_MIN and is_table and width * often > best:
-            best, found = width * often, delimiter
-    return found
-
-
-def _usually_quoted(text: str, delimiter: str) -> Iterator[str]:
-    """The lines with the usual quotes for others, where all names of the header stand in these."""
-    header = next(filter(str.strip, text.splitlines()), "")
-    for marks in QUOTES:
-        if len(quoted_cells(delimiter, marks).findall(header)) == header.count(delimiter) + 1:
-            break
-    else:
-        marks = ""
-    layout = DelimitedLayout(name="sample", columns=_USUAL, delimiter=delimiter)
-    return usual(iter(text.splitlines(keepends=True)), layout, is_spaced=False, marks=marks)
 
 
 def _header_at(rows: Sequence[Sequence[str]], width: int) -> int | None:

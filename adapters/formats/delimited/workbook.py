@@ -4,17 +4,24 @@ A hidden sheet does not count. Where two sheets have trades, one may be an examp
 tell, and the client hears of both.
 """
 
-import zipfile
 from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
-from io import BytesIO
 from typing import Final
+from xml.parsers.expat import ExpatError
 
 from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.header import named_in, place_of_header
 from adapters.formats.delimited.layout import DelimitedLayout
 from adapters.formats.delimited.recognition import HEADER_ROWS_MAX, known_names
-from adapters.formats.delimited.rows import SPLIT, WHOLE_FILE, FileRefusedError, SheetRow, too_large
+from adapters.formats.delimited.rows import (
+    SPLIT,
+    WHOLE_FILE,
+    FileRefusedError,
+    SheetRow,
+    check_size,
+    too_large,
+)
 from adapters.formats.delimited.rows_of_no_trade import says_nothing
 from adapters.formats.delimited.workbook_file import (
     ARCHIVE,
@@ -22,6 +29,7 @@ from adapters.formats.delimited.workbook_file import (
     Sheet,
     WorkbookFile,
     WorkbookUnreadableError,
+    open_archive,
 )
 from canonical.problems import Problem, Rule
 
@@ -58,38 +66,36 @@ def rows_of_workbook(raw: bytes, layout: DelimitedLayout) -> Sequence[SheetRow]:
     filled = [sheet for sheet in fitting if _has_trades(sheet, layout)]
     meant = [sheet for sheet in filled if not sheet.is_hidden]
     if len(meant) > 1:
-        raise FileRefusedError(_several(meant))
+        raise FileRefusedError(several_sheets([sheet.name for sheet in meant]))
     if filled and not any(sheet in fitting for sheet in shown):
-        raise FileRefusedError(_hidden(filled[0]))
+        raise FileRefusedError(hidden_sheet(filled[0].name))
     return max(meant or shown, key=lambda sheet: sheet.names).rows if shown else []
 
 
 def sheets_of(raw: bytes, layout: DelimitedLayout) -> list[SheetRead]:
     """All sheets; of one that names no known column only the first rows. Raises FileRefusedError."""
-    if len(raw) > layout.limits.bytes_max:
-        held = f"{len(raw):,} bytes, and the limit is {layout.limits.bytes_max:,}"
-        raise FileRefusedError(too_large(held, SPLIT))
+    with open_workbook(raw, layout.limits.bytes_max) as book:
+        read = ((sheet, _rows(book, sheet, layout)) for sheet in book.sheets)
+        return [SheetRead(one.name, one.is_hidden, _names(rows, layout), _even(rows)) for one, rows in read]
+
+
+@contextmanager
+def open_workbook(raw: bytes, bytes_max: int) -> Iterator[WorkbookFile]:
+    """Open a workbook. Raises FileRefusedError, also for damage that is found while its sheets are read."""
+    check_size(raw, bytes_max)
     if raw.startswith(_OLD):
         raise FileRefusedError(_unreadable("has a password, or is of Excel 2003 or older"))
     try:
-        return list(_read(raw, layout))
-    except FileRefusedError:
-        raise
-    except Exception as error:  # what a damaged workbook raises is written nowhere
-        cause = str(error) if isinstance(error, WorkbookUnreadableError) else DAMAGED
-        raise FileRefusedError(_unreadable(cause)) from error
-
-
-def _read(raw: bytes, layout: DelimitedLayout) -> Iterator[SheetRead]:
-    with zipfile.ZipFile(BytesIO(raw)) as packed:
-        size = sum(part.file_size for part in packed.infolist())
-        if size > UNPACKED_BYTES_MAX:
-            held = f"{size:,} bytes unpacked, and the limit is {UNPACKED_BYTES_MAX:,}"
-            raise FileRefusedError(too_large(held, f"delete empty rows that have a format, or {SPLIT}"))
-        book = WorkbookFile(packed)
-        for sheet in book.sheets:
-            rows = _rows(book, sheet, layout)
-            yield SheetRead(sheet.name, sheet.is_hidden, _names(rows, layout), _even(rows))
+        with open_archive(raw) as packed:
+            size = sum(part.file_size for part in packed.infolist())
+            if size > UNPACKED_BYTES_MAX:
+                held = f"{size:,} bytes unpacked, and the limit is {UNPACKED_BYTES_MAX:,}"
+                raise FileRefusedError(too_large(held, f"delete empty rows that have a format, or {SPLIT}"))
+            yield WorkbookFile(packed)
+    except WorkbookUnreadableError as error:
+        raise FileRefusedError(_unreadable(str(error))) from error
+    except ExpatError as error:
+        raise FileRefusedError(_unreadable(DAMAGED)) from error
 
 
 def _rows(book: WorkbookFile, sheet: Sheet, layout: DelimitedLayout) -> list[SheetRow]:
@@ -138,8 +144,9 @@ def _has_trades(sheet: SheetRead, layout: DelimitedLayout) -> bool:
     return not all(says_nothing(row, header) for row in sheet.rows[at + 1 :])
 
 
-def _several(sheets: Sequence[SheetRead]) -> Problem:
-    names = ", ".join(f'"{sheet.name}"' for sheet in sheets[:_NAMED_MAX])
+def several_sheets(sheets: Sequence[str]) -> Problem:
+    """Build the problem of a workbook in which the named sheets all have trades."""
+    names = ", ".join(f'"{sheet}"' for sheet in sheets[:_NAMED_MAX])
     text = (
         f"{len(sheets)} sheets have trades: {names}. Nobody can tell which are meant, so none was used: put "
         "all into one sheet, or send each as a file of its own, and delete or hide a sheet that is not meant."
@@ -147,10 +154,9 @@ def _several(sheets: Sequence[SheetRead]) -> Problem:
     return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text)
 
 
-def _hidden(sheet: SheetRead) -> Problem:
-    text = (
-        f'The sheet "{sheet.name}" has the trades and is hidden: show it if it is meant, and send it again.'
-    )
+def hidden_sheet(name: str) -> Problem:
+    """Build the problem of a workbook whose trades are in a hidden sheet."""
+    text = f'The sheet "{name}" has the trades and is hidden: show it if it is meant, and send it again.'
     return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text)
 
 

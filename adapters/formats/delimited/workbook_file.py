@@ -3,10 +3,15 @@
 A workbook is a zip file of XML parts. Large parts are read piece by piece, so that none is in memory whole.
 """
 
+import lzma
 import re
+import struct
 import zipfile
+import zlib
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
+from io import BytesIO
 from posixpath import join, normpath
 from typing import Any, Final
 from xml.parsers import expat
@@ -32,8 +37,15 @@ _NAME_CHARACTERS_MAX: Final = 31  # in Excel
 _YES: Final = ("1", "true", "on")
 _NO: Final = ("0", "false", "off", "none")
 _INDEX: Final = re.compile(r"\s*\+?([0-9]{1,10})(?:\.0*)?\s*")
+_INDEX_DIGITS_MAX: Final = 100  # int() raises for thousands of them
 _DEPTH_MAX: Final = 100  # of elements; Excel writes about ten
 _TEXT, _PHONETIC, _STRIKE, _ITEM = (f"{MAIN} {name}" for name in ("t", "rPh", "strike", "si"))
+_ZIP_ERRORS: Final = (  # zipfile has no single error for damaged data
+    *(zipfile.BadZipFile, zlib.error, lzma.LZMAError, struct.error, EOFError, OverflowError),
+    OSError,  # of bzip2 data
+    RuntimeError,  # a password, or an unknown compression
+    ValueError,  # an offset below zero, or an undecodable name
+)
 _OTHERS: Final = {  # what else is a zip file, by a part that it has
     "xl/workbook.bin": "is a binary one (.xlsb)",
     "content.xml": "is of another program (.ods)",
@@ -67,8 +79,16 @@ class CellStyle:
     is_struck: bool = False
 
 
+def open_archive(raw: bytes) -> zipfile.ZipFile:
+    """Open the zip file of a workbook. Raises WorkbookUnreadableError."""
+    try:
+        return zipfile.ZipFile(BytesIO(raw))
+    except _ZIP_ERRORS as error:
+        raise WorkbookUnreadableError(DAMAGED) from error
+
+
 class WorkbookFile:
-    """An open workbook. Raises WorkbookUnreadableError, and whatever a damaged file makes its readers raise.
+    """An open workbook. Raises WorkbookUnreadableError, and ExpatError for damaged XML.
 
     asks_to_calculate: its formulas are to be worked out when it is opened. since_1904: how it counts days.
     looks: by the number of a style. texts: those that cells share; None for one that is struck through.
@@ -102,9 +122,14 @@ class WorkbookFile:
 
     def pieces(self, part: str) -> Iterator[bytes]:
         """A part in pieces. Its checksum is checked at the end."""
-        with self._zip.open(self._names[part.lower()]) as source:
-            while piece := source.read(_READ_BYTES):
-                yield piece
+        if part.lower() not in self._names:
+            raise WorkbookUnreadableError(DAMAGED)
+        try:
+            with self._zip.open(self._names[part.lower()]) as source:
+                while piece := source.read(_READ_BYTES):
+                    yield piece
+        except _ZIP_ERRORS as error:
+            raise WorkbookUnreadableError(DAMAGED) from error
 
     def _root(self, part: str) -> Any:
         """A small part as a tree."""
@@ -169,6 +194,7 @@ class PartReader:
         self._parser.EndElementHandler = self.end
         self._parser.CharacterDataHandler = self._add
         self._parser.EntityDeclHandler = _refuse_entities
+        self._parser.XmlDeclHandler = _check_encoding
 
     def take(self, piece: bytes) -> None:
         """Read on."""
@@ -231,7 +257,7 @@ def parse_index(text: str | None, otherwise: int = 0) -> int:
     """Parse the number of a row, style or text. An empty attribute counts as an absent one."""
     if not text or text.isspace():
         return otherwise
-    if text.isdecimal():
+    if text.isdecimal() and len(text) <= _INDEX_DIGITS_MAX:
         return int(text)
     if found := _INDEX.fullmatch(text):
         return int(found[1])
@@ -250,6 +276,15 @@ def _says(tree: Any, name: str, attribute: str, *, otherwise: bool = False) -> b
     """Whether the first element of a name says yes. otherwise: what it says without the attribute."""
     found = next(tree.iter(f"{{{MAIN}}}{name}"), None)
     return found is not None and parse_flag(found.get(attribute), otherwise=otherwise)
+
+
+def _check_encoding(_version: str, encoding: str | None, _standalone: int) -> None:
+    """Refuse a character set that expat lacks: its own error would look like a bug in a handler."""
+    try:
+        with suppress(expat.ExpatError):
+            expat.ParserCreate(encoding).Parse(b"<a/>")
+    except (LookupError, ValueError) as error:
+        raise WorkbookUnreadableError(DAMAGED) from error
 
 
 def _refuse_entities(*_: object) -> None:

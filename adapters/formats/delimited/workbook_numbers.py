@@ -25,7 +25,7 @@ _PIECE: Final = re.compile(r'"([^"]*)"|\\(.)|(.)')
 
 def shown_by(look: CellStyle, *, since_1904: bool) -> Callable[[str], str]:
     """What shows the numbers of a style."""
-    code = look.code or BUILTIN_FORMATS.get(look.number, "General")
+    code = format_code(look)
     if is_date_format(code) or (not look.code and look.number in _JAPANESE_DATES):
         epoch = MAC_EPOCH if since_1904 else WINDOWS_EPOCH
         return lambda number: _day(number, epoch, is_duration=is_timedelta_format(code))
@@ -34,6 +34,11 @@ def shown_by(look: CellStyle, *, since_1904: bool) -> Callable[[str], str]:
     if (named := _NAMED.fullmatch(code)) and (letters := _letters(named[1])):
         return lambda number: f"{letters}{plain(number)}" if number.isdecimal() else plain(number)
     return plain
+
+
+def format_code(look: CellStyle) -> str:
+    """Return the code of a style's number format, also of a built-in one."""
+    return look.code or str(BUILTIN_FORMATS.get(look.number, "General"))
 
 
 def plain(number: str) -> str:

@@ -6,7 +6,7 @@ something. What somebody sees otherwise than it is stored is a doubt: see `Doubt
 
 import re
 from bisect import bisect_right
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import lru_cache
 from typing import Final
@@ -38,6 +38,9 @@ from adapters.formats.delimited.workbook_file import (
 )
 from adapters.formats.delimited.workbook_numbers import DIGITS_MAX, show_iso_date, shown_by
 from canonical.problems import shortened
+
+STRUCK: Final = "struck"
+"""`Doubt.once` of a cell that is struck through."""
 
 _CELL, _VALUE, _FORMULA, _ROW, _MERGED = (f"{MAIN} {name}" for name in ("c", "v", "f", "row", "mergeCell"))
 _INLINE: Final = f"{MAIN} is"
@@ -142,7 +145,7 @@ class SheetReader(PartReader):
 
     def _end_cell(self) -> None:
         name = self._cell.get("r")
-        place = _place(name.rstrip("0123456789")) if name else self._place
+        place = column_index(name.rstrip("0123456789")) if name else self._place
         self._place = place + 1
         text = self._said(place, name or f"number {place + 1} of row {self._line}")
         if not text or text.isspace():
@@ -168,7 +171,10 @@ class SheetReader(PartReader):
         show, is_struck = self._styles.get(style) or self._load_style(style)
         is_struck = is_struck or self.is_struck
         if kind == "s":
-            text, is_part_struck = self._book.texts[parse_index(text)]
+            try:
+                text, is_part_struck = self._book.texts[parse_index(text)]
+            except IndexError as error:
+                raise WorkbookUnreadableError(DAMAGED) from error
             is_struck = is_struck or is_part_struck
         elif kind == "n":
             text = self._number(text.strip(), show, place, name)
@@ -178,18 +184,21 @@ class SheetReader(PartReader):
             text = show_iso_date(text) if kind == "d" else unescaped(text)
         if is_struck:
             said = f"The cell {name} {self._where} is struck through: delete the row, or take the line out."
-            self._doubts.setdefault(place, Doubt(said, once="struck"))
+            self._doubts.setdefault(place, Doubt(said, once=STRUCK))
         return text
 
     def _load_style(self, style: str) -> tuple[Callable[[str], str], bool]:
         """Return how a style shows numbers, and whether it strikes through. Undefined ones are plain."""
-        looks = self._book.looks
-        number = len(looks) if style == "-1" else parse_index(style)
-        look = looks[number] if number < len(looks) else CellStyle()
+        look = self._find_style(style)
         found = shown_by(look, since_1904=self._book.since_1904), look.is_struck
-        if len(self._styles) <= len(looks):
+        if len(self._styles) <= len(self._book.looks):
             self._styles[style] = found
         return found
+
+    def _find_style(self, style: str) -> CellStyle:
+        looks = self._book.looks
+        number = len(looks) if style == "-1" else parse_index(style)
+        return looks[number] if number < len(looks) else CellStyle()
 
     def _is_worked_out(self, place: int, name: str, text: str, kind: str) -> bool:
         """Whether a formula has its value. Programs that do not calculate leave it out, or write 0."""
@@ -226,17 +235,21 @@ class SheetReader(PartReader):
         said = f"The cell {name} {self._where} has a formula that was never calculated"
         return Doubt(f"{said}: open the file in Excel, save it, and send it again.", hides=True)
 
+    def _parse_merged(self) -> Iterator[tuple[str, ...]]:
+        """Yield the first column, top row, last column and bottom row of each merged range."""
+        for name in self._merged:
+            found = _RANGE.fullmatch(name)
+            if found is None:
+                raise WorkbookUnreadableError(DAMAGED)
+            yield found.groups()
+
     def _spread_merged(self) -> None:
         """Give each row that a merged cell covers its text: whoever looks at it sees one cell for all."""
         rows = {row.line: row for row in self.rows} if self._merged else {}
         lines = sorted(rows)
         covered = 0
-        for name in self._merged:
-            found = _RANGE.fullmatch(name)
-            if found is None:
-                raise WorkbookUnreadableError(DAMAGED)
-            first, top, last, bottom = found.groups()
-            place = _place(first)
+        for first, top, last, bottom in self._parse_merged():
+            place = column_index(first)
             below = lines[bisect_right(lines, int(top)) : bisect_right(lines, int(bottom))]
             covered += 1 + len(below)
             if covered > self._cells_max:  # merged cells cover one another in no workbook
@@ -258,7 +271,7 @@ class SheetReader(PartReader):
 
 
 @lru_cache(maxsize=1024)
-def _place(letters: str) -> int:
+def column_index(letters: str) -> int:
     """The place of a column from 0: 27 for AB."""
     found = _COLUMN.fullmatch(letters)
     if found is None:

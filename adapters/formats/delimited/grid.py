@@ -1,0 +1,175 @@
+"""Read a CSV file or workbook of an unknown layout as a grid of cells, without interpreting any of them."""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from itertools import islice
+from typing import Final
+
+from adapters.bounded_problem import build_problem
+from adapters.formats.delimited.cells import said_in
+from adapters.formats.delimited.grid_cells import COLUMNS_MAX, EMPTY, Grid, GridCell, GridRow
+from adapters.formats.delimited.layout import DelimitedLayout, DelimitedLimits
+from adapters.formats.delimited.other_files import refuse_other_files
+from adapters.formats.delimited.recognition import DELIMITERS, HEADER_ROWS_MAX, plain_name, without_wrong_mark
+from adapters.formats.delimited.rows import (
+    SPLIT,
+    WHOLE_FILE,
+    FileRefusedError,
+    check_size,
+    lines_in,
+    scan,
+    too_large,
+)
+from adapters.formats.delimited.unknown_text import (
+    DECLARED_DELIMITER,
+    decode_text,
+    find_delimiter,
+    normalize_quotes,
+)
+from adapters.formats.delimited.workbook import (
+    CELLS_MAX,
+    hidden_sheet,
+    is_workbook,
+    open_workbook,
+    several_sheets,
+)
+from adapters.formats.delimited.workbook_file import Sheet, WorkbookFile
+from canonical.problems import Rule
+
+__all__ = ["Grid", "GridCell", "GridRow", "read_grid"]
+
+_RAW_COLUMNS_MAX: Final = 1_000  # with empty ones
+_TRADE_COLUMNS: Final = ("date", "side", "security", "fund", "quantity", "price")
+"""A row that stands in one cell is taken apart if it has as many parts."""
+_TRADE_NAMES: Final = tuple(
+    re.compile(names)
+    for names in (
+        "約定日|取引日|受渡日|date|datum|handelstag",
+        "売買|side|buy.?sell|^b/s$|direction|kauf|^sens$",
+        "銘柄|isin|ticker|symbol|security|code|wertpapier",
+        "数量|株数|quantit|qty|shares|nominal|stück|menge",
+        "単価|price|px$|kurs|preis|prix|cours",
+    )
+)
+_NAMES_MIN: Final = 4  # of these five in the header of a trade list: a list of positions or prices has three
+_SIDE: Final = re.compile(r"[買売](?:付け?|い|り)?|b|s|buy|sell|bought|sold|(?:ver)?kauf|achat|vente")
+_FIGURES_MIN: Final = 2  # of a trade
+_UNDECODED: Final = re.compile("[\0\ufffd\ud800-\udfff]")
+_WESTERN: Final = re.compile(rb"(?<=[A-Za-z])[\xc0-\xff]{1,2}|[\xc0-\xff](?=[a-z]{2})|[\x80\xa0\xa3\xb0]")
+"""Accented letters within words, and the signs for euro, pound and number, in Windows-1252."""
+
+
+def read_grid(raw: bytes, *, bytes_max: int, rows_max: int) -> Grid:
+    """Return every non-empty row of a text file, or of a workbook's sheet with the trades.
+
+    rows_max: rows beside one header row. Cells keep their column's position, unless a stray cell far to the
+    right makes the grid wider than 200: then the empty columns are dropped. Raises FileRefusedError.
+    """
+    limits = DelimitedLimits(bytes_max=bytes_max, rows_max=rows_max, columns_max=_RAW_COLUMNS_MAX)
+    layout = DelimitedLayout(name="grid", columns=_TRADE_COLUMNS, required=_TRADE_COLUMNS, limits=limits)
+    grid = _read_workbook(raw, layout) if is_workbook(raw) else _read_text(raw, layout)
+    return replace(grid, rows=_pad(grid.rows))
+
+
+def _read_text(raw: bytes, layout: DelimitedLayout) -> Grid:
+    check_size(raw, layout.limits.bytes_max)
+    refuse_other_files(raw)
+    text = _decode(without_wrong_mark(raw))
+    delimiter = find_delimiter(text) or _find_commonest_delimiter(text)
+    if declared := DECLARED_DELIMITER.match(text):
+        text = text[declared.end() :]
+    rows: list[GridRow] = []
+    for row in scan(normalize_quotes(text, delimiter), layout.model_copy(update={"delimiter": delimiter})):
+        if row.problem is not None:
+            raise FileRefusedError(row.problem)
+        if len(rows) > layout.limits.rows_max:
+            raise FileRefusedError(too_large(f"more than {layout.limits.rows_max:,} rows", SPLIT))
+        cells = tuple(GridCell(said) if said else EMPTY for said in map(said_in, row.cells))
+        rows.append(GridRow(row.line, cells))
+    return Grid(tuple(rows), delimiter=delimiter)
+
+
+def _decode(raw: bytes) -> str:
+    """Decode a text file. Raises FileRefusedError if a character is lost."""
+    encoding, text = decode_text(raw)
+    if not encoding.startswith("utf") and _WESTERN.sub(b"", raw).isascii():
+        text = raw.decode("cp1252")
+    text = text.rstrip("\0\x1a")
+    if lost := _UNDECODED.search(text):
+        line = sum(1 for _ in lines_in(text[: lost.end()]))
+        said = "The file holds bytes that are not in its character set; save it as CSV UTF-8 or as .xlsx."
+        raise FileRefusedError(build_problem(field=WHOLE_FILE, rule=Rule.UNDECODABLE, text=said, line=line))
+    return text
+
+
+def _find_commonest_delimiter(text: str) -> str:
+    """Choose the delimiter of a table that is too short or ragged to have a usual width."""
+    top = "".join(islice(lines_in(text), 2 * HEADER_ROWS_MAX))
+    return max(DELIMITERS, key=top.count)
+
+
+@dataclass(frozen=True, slots=True)
+class _SheetPreview:
+    """The first rows of a sheet, summarised. names: how many columns of a trade one row names."""
+
+    sheet: Sheet
+    has_trades: bool
+    names: int
+    cells: int
+
+
+def _read_workbook(raw: bytes, layout: DelimitedLayout) -> Grid:
+    from adapters.formats.delimited.workbook_grid import GridSheetReader  # noqa: PLC0415 - slow to import
+
+    with open_workbook(raw, layout.limits.bytes_max) as book:
+        previews = [_preview(book, sheet, layout) for sheet in book.sheets]
+        visible = [one for one in previews if one.cells and not one.sheet.is_hidden]
+        with_trades = [one.sheet.name for one in visible if one.has_trades]
+        if len(with_trades) > 1:
+            raise FileRefusedError(several_sheets(with_trades))
+        if not with_trades and (hidden := next((one for one in previews if one.has_trades), None)):
+            raise FileRefusedError(hidden_sheet(hidden.sheet.name))
+        if not visible:
+            return Grid(())
+        chosen = max(visible, key=lambda one: (one.has_trades, one.names, one.cells))
+        reader = GridSheetReader(book, chosen.sheet, layout, CELLS_MAX)
+        for piece in book.pieces(chosen.sheet.part):
+            reader.take(piece)
+        reader.finish()
+        others = tuple(one.sheet.name for one in visible if one is not chosen)
+        return Grid(tuple(reader.build_rows()), sheet=chosen.sheet.name, other_sheets=others)
+
+
+def _preview(book: WorkbookFile, sheet: Sheet, layout: DelimitedLayout) -> _SheetPreview:
+    """Read the first rows of a sheet. The row limit does not apply: it may be a long list of securities."""
+    from adapters.formats.delimited.workbook_sheet import SheetReader  # noqa: PLC0415 - slow to import
+
+    limits = layout.limits.model_copy(update={"rows_max": CELLS_MAX})
+    reader = SheetReader(book, sheet, layout.model_copy(update={"limits": limits}), CELLS_MAX)
+    for piece in book.pieces(sheet.part):
+        reader.take(piece)
+        if len(reader.rows) > HEADER_ROWS_MAX:
+            break
+    rows = [[plain_name(cell) for cell in row.cells if cell] for row in reader.rows[: HEADER_ROWS_MAX + 1]]
+    names, has_trades = 0, False
+    for cells in rows:
+        if sum(cell[-1:].isdecimal() for cell in cells) >= _FIGURES_MIN:
+            has_trades = has_trades or names >= _NAMES_MIN or any(map(_SIDE.fullmatch, cells))
+        names = max(names, sum(any(map(name.search, cells)) for name in _TRADE_NAMES))
+    return _SheetPreview(sheet, has_trades, names, sum(map(len, rows)))
+
+
+def _pad(rows: Sequence[GridRow]) -> tuple[GridRow, ...]:
+    """Give all rows one width, and drop those without text."""
+    filled = sorted({at for row in rows for at, cell in enumerate(row.cells) if cell.text})
+    if len(filled) > COLUMNS_MAX:
+        raise FileRefusedError(
+            too_large(f"more than {COLUMNS_MAX} columns", "delete those that are not needed")
+        )
+    places = range(filled[-1] + 1) if filled and filled[-1] < COLUMNS_MAX else filled
+    return tuple(
+        replace(row, cells=tuple(row.cells[at] if at < len(row.cells) else EMPTY for at in places))
+        for row in rows
+        if any(cell.text for cell in row.cells)
+    )

@@ -1,0 +1,50 @@
+"""The cells of a table as its file has them, before any column has a meaning."""
+
+from dataclasses import dataclass
+from typing import Final, Literal
+
+COLUMNS_MAX: Final = 200
+"""Filled columns of a grid."""
+
+
+@dataclass(frozen=True, slots=True)
+class GridCell:
+    """One cell.
+
+    number_format: the code of its format in a workbook; empty for General.
+    is_number: the workbook stores a number, no date or code, so a point in `text` is a decimal point.
+    merged_from: a merged range covers the cell, and `text` repeats the range's text.
+    error: why nobody knows the value: a formula that was never calculated, or a number that Excel rounded.
+    """
+
+    text: str = ""
+    number_format: str = ""
+    is_number: bool = False
+    is_struck: bool = False
+    merged_from: Literal["", "above", "left"] = ""
+    error: str = ""
+
+
+EMPTY: Final = GridCell()
+
+
+@dataclass(frozen=True, slots=True)
+class GridRow:
+    """A row with some text. line: its number in the sheet, or the physical line where it starts, from 1."""
+
+    line: int
+    cells: tuple[GridCell, ...]
+    is_hidden: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Grid:
+    """Every non-empty row of a file, all of one width.
+
+    sheet: of a workbook. delimiter: of a text file. other_sheets: the other visible sheets with some text.
+    """
+
+    rows: tuple[GridRow, ...]
+    sheet: str = ""
+    delimiter: str = ""
+    other_sheets: tuple[str, ...] = ()

@@ -1,0 +1,102 @@
+"""Detect the character set, delimiter and quotes of a text file for which there is no layout yet."""
+
+import csv
+import re
+import unicodedata
+from collections import Counter
+from collections.abc import Iterator
+from itertools import islice
+from typing import Final
+
+from adapters.formats.delimited.cells import QUOTES
+from adapters.formats.delimited.layout import DelimitedLayout
+from adapters.formats.delimited.recognition import (
+    DELIMITERS,
+    HEADER_ROWS_MAX,
+    has_spaced_quotes,
+    in_utf_32,
+    quoted_cells,
+)
+from adapters.formats.delimited.rows import RARE_LINE_ENDS, lines_in, usual
+
+DECLARED_DELIMITER: Final = re.compile(r'"?sep=([,;\t|~^:])"?[,; \t]*(?=[\r\n])', re.IGNORECASE)
+"""The first line by which a file tells Excel its delimiter."""
+
+_ENCODINGS: Final = ("utf-8-sig", "cp932", "euc_jp")
+_OTHER_DELIMITERS: Final = "~^:，、：；｜～"
+_OTHER_WIDTH_MIN: Final = 5  # of a table with one of these in each line: times have colons, too
+_DAMAGED_MAX: Final = 5  # times as many characters beyond ASCII are sound, where a text is in UTF-8
+_ROWS_MAX: Final = 1_000  # more of them teach little
+_ROWS_MIN: Final = 2  # names and a trade
+_WIDTH_MIN: Final = 2  # of a table
+
+
+def decode_text(raw: bytes) -> tuple[str, str]:
+    """The character set and the text: the first that fits the bytes and gives no rare characters."""
+    if encoding := in_utf_32(raw):
+        return "utf-32", raw.decode(encoding, "replace").removeprefix("\ufeff")
+    if raw.startswith((b"\xff\xfe", b"\xfe\xff")):
+        return "utf-16", raw.decode("utf-16", "replace")
+    found = []
+    nearly = raw.decode("utf-8", "replace")
+    if _DAMAGED_MAX * nearly.count("\ufffd") < len(nearly) - len(nearly.encode("ascii", "ignore")):
+        return "utf-8", nearly.removeprefix("\ufeff").removesuffix("\x1a")
+    for encoding in _ENCODINGS:
+        try:
+            text = raw.removesuffix(b"\x1a").decode(encoding)
+        except UnicodeDecodeError:
+            continue
+        found.append((_rare(text), encoding, text))
+        if encoding == "utf-8-sig":
+            break
+    if not found:
+        return "cp932", raw.decode("cp932", "replace")
+    _, encoding, text = min(found, key=lambda one: one[0])
+    return encoding.removesuffix("-sig"), text.translate(RARE_LINE_ENDS) if _is_one_line(text) else text
+
+
+def _is_one_line(text: str) -> bool:
+    return not any(end in text.strip() for end in "\r\n")
+
+
+def _rare(text: str) -> int:
+    """How many half-width kana and private characters: another character set read wrongly has many."""
+    return sum("\uff61" <= letter <= "\uff9f" or unicodedata.category(letter) == "Co" for letter in text)
+
+
+def find_delimiter(text: str) -> str:
+    """What parts most lines into equally many cells, or some into many; empty where nothing does.
+
+    Above a short list there may be more lines of titles than it has rows.
+    """
+    if declared := DECLARED_DELIMITER.match(text):
+        return declared[1]
+    lines = [line for line in text.splitlines()[:_ROWS_MAX] if line.strip()]
+    best, found = 0, ""
+    for delimiter in (*DELIMITERS, *_OTHER_DELIMITERS):
+        try:
+            widths = Counter(len(row) for row in csv.reader(lines, delimiter=delimiter))
+        except csv.Error:  # a field is longer than the csv module takes
+            widths = Counter[int]()
+        width, often = max(widths.items(), key=lambda one: one[0] * one[1] * (one[0] > 1), default=(0, 0))
+        is_other = delimiter in _OTHER_DELIMITERS
+        if is_other and (width < _OTHER_WIDTH_MIN or often < len(lines)):
+            continue
+        is_table = 2 * often > len(lines) or (often >= _ROWS_MIN and width >= _OTHER_WIDTH_MIN)
+        if width >= _WIDTH_MIN and is_table and width * often > best:
+            best, found = width * often, delimiter
+    return found
+
+
+def normalize_quotes(text: str, delimiter: str) -> Iterator[str]:
+    """Return the lines with standard quotes, if the header's names all stand in other quotation marks."""
+    top = list(islice(filter(str.strip, lines_in(text)), HEADER_ROWS_MAX))
+    header = max(top, key=lambda line: min(line.count(delimiter), _OTHER_WIDTH_MIN - 1), default="")
+    for marks in QUOTES:
+        if len(quoted_cells(delimiter, marks).findall(header)) == header.count(delimiter) + 1:
+            break
+    else:
+        marks = ""
+    layout = DelimitedLayout(name="sample", columns=("sample",), delimiter=delimiter)
+    is_spaced = has_spaced_quotes("".join(top), delimiter, layout.quote)
+    return usual(lines_in(text), layout, is_spaced=is_spaced, marks=marks)

@@ -1,0 +1,282 @@
+"""Find what a title, header, cell or number format states about figures: currency, unit, tax, percent."""
+
+import re
+import unicodedata
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
+from math import prod
+from typing import Final
+
+from canonical.currencies import MINOR_UNITS
+
+SEVERAL: Final = "?"
+DOLLAR: Final = "$"
+PENCE: Final = "GBX"
+UNKNOWN_SCALE: Final = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Hints:
+    """What a text states about figures.
+
+    currency: an ISO code; "$" for any dollar, "GBX" for pence, "?" for several different ones.
+    quantity_scale, money_scale: what one in a quantity or an amount stands for: 1000 for 千株 or "JPY '000".
+    scale: the same where the text does not say of what. A scale of 0 is unknown, as that of lots.
+    includes_tax: None where the text does not say.
+    """
+
+    currency: str = ""
+    scale: int = 1
+    quantity_scale: int = 1
+    money_scale: int = 1
+    includes_tax: bool | None = None
+    is_percent: bool = False
+
+
+def _words(pattern: str) -> str:
+    """Return a pattern that matches only as words of their own, in any letter case."""
+    return rf"(?<![A-Za-zÀ-ÿ])(?i:{pattern})(?![A-Za-zÀ-ÿ])"
+
+
+def _katakana(pattern: str) -> str:
+    return rf"(?<![ァ-ヺー])(?:{pattern})(?![ァ-ヺー])"
+
+
+def _dollar(sign: str, english: str, japanese: str) -> str:
+    return rf"(?<![A-Za-z])(?:{sign}) ?\$|{_words(f'(?:{english}) dollars?')}|(?:{japanese})・?ドル"
+
+
+_CURRENCY_WORDS: Final = {  # of two that begin at one place, the first counts
+    "USD": _dollar(r"US|U\.S\.", r"us|u\.s\.", "米国?|US|アメリカ") + r"|\$US",
+    "HKD": _dollar("HK", "hk|hong kong", "香港|HK"),
+    "AUD": _dollar("AU|A", "australian", "豪州?|オーストラリア"),
+    "CAD": _dollar("CA|C", "canadian", "加|カナダ"),
+    "SGD": _dollar("SG|S", "singapore", "シンガポール"),
+    "NZD": _dollar("NZ", "nz|new zealand", "NZ|ニュージーランド"),
+    "TWD": _dollar("NT", "taiwan", "台湾"),
+    "BRL": rf"(?<![A-Za-z])R\$|{_katakana('レアル')}",
+    "CNY": rf"CN¥|人民元|{_words('rmb|renminbi|yuan|cnh')}",
+    "JPY": rf"(?:JP)?¥|\\(?=[0-9])|(?<![楕高])(?:日本)?円(?:建て?|貨|(?=単位)|(?![一-鿿]))"
+    rf"|{_words('(?:japanese )?yen')}",
+    "EUR": rf"€|{_katakana('ユーロ')}|{_words('euros?(?! ?stoxx)')}|(?<=\b[Tk])EUR\b",
+    PENCE: rf"(?<![A-Za-z])GBp(?![A-Za-z])|{_words('gbx|pence')}|{_katakana('ペンス')}",
+    "GBP": rf"£|英?{_katakana('ポンド')}|{_words('(?:british )?pounds?(?: sterling)?|sterling')}",
+    "CHF": rf"スイス・?フラン|{_words('swiss francs?|sfr')}",
+    "KRW": rf"₩|(?:韓国)?{_katakana('ウォン')}|{_words('korean won')}",
+    "INR": "₹",
+    DOLLAR: rf"\$|{_katakana('ドル')}|{_words('dollars?')}",
+}
+_DOLLARS: Final = frozenset(("USD", "HKD", "AUD", "CAD", "SGD", "NZD", "TWD"))
+_ALSO_WORDS: Final = frozenset(
+    re.findall(
+        r"\w+",
+        "ALL AMD BAM BHD BND BOB BSD BTN CHE COP COU CRC CUP CVE DOP ERN GEL GIP LAK MAD MDL MOP NIO PEN RON "
+        "RUB SAR SCR SDG SHP SLE SOS SSP STN SVC TMT TOP TRY WST YER",
+    )
+)
+"""Codes that are words, abbreviations or tickers too: they count only where a currency is expected."""
+_CODE: Final = "|".join(
+    (
+        rf"(?<![A-Z])(?:{'|'.join(sorted(MINOR_UNITS.keys() - _ALSO_WORDS))})(?![A-Za-z]|0[0-9])",
+        _words("usd|eur|jpy|gbp|chf|hkd|aud|sgd|cny") + "(?!0[0-9])",
+        rf"(?<=[(\[])(?:{'|'.join(sorted(_ALSO_WORDS - {'ALL', 'TOP'}))})(?=[)\]])",
+    )
+)
+_NAMED_CURRENCIES: Final = tuple(_CURRENCY_WORDS)
+_CURRENCY: Final = re.compile("|".join(f"({words})" for words in (*_CURRENCY_WORDS.values(), _CODE)))
+_LABELLED_CODE: Final = re.compile(r"(?i:currency|ccy|通貨|währung|devise) ?[:=] ?([A-Z]{3})\b")
+
+_KANJI: Final = {"十": 10, "百": 100, "千": 10**3, "万": 10**4, "億": 10**8}
+_MULTIPLES: Final = (
+    (10**2, "hundreds"),
+    (10**3, "thousands?|tsd|tausend|milliers?|k|t|['’]?000['’]?s?"),
+    (10**6, "millions?|millionen|mio|mln|mil|mn|mm|m"),
+    (10**9, "billions?|bn|mrd|milliards?"),
+)
+_SHORT: Final = frozenset(("k", "t", "m", "mm", "mil", "000"))
+"""Multiples that count only beside a currency or shares, or alone in brackets."""
+_MULTIPLE: Final = re.compile(
+    r"(?P<kanji>[十百千万億]{1,4})"
+    r"|(?P<digits>(?<![0-9.,])10{0,2}(?:,?000){1,3}|(?<![0-9.,])100)(?![0-9]|[.,][0-9])(?:['’]?s\b)?"
+    rf"|(?<![0-9][.,'’])(?<![0-9])(?P<word>{_words('|'.join(words for _, words in _MULTIPLES))})(?![0-9])"
+    r"|\b(?P<prefix>[Tk])(?=EUR\b)"
+)
+_SHARES: Final = re.compile(rf"株(?!式)|口(?!座)|{_words('shares?|shs|units|stück|stk|titres')}")
+_BETWEEN: Final = re.compile(r"\.? ?(?:of |de |d['’])?")
+_BEFORE: Final = re.compile(r"[ ,]*(?:in )?$", re.IGNORECASE)
+_UNIT_LABEL: Final = re.compile(r"(?:単位|\bunits?|\bin|\bx|×)[ :=]*$", re.IGNORECASE)
+_PER: Final = re.compile(r" ?(?:当た?り|あたり)")
+_LOTS: Final = re.compile(rf"単元(?!未満)|{_words('(?:board |round )?lots')}|(?<=[(\[])(?i:lot)(?=[)\]])")
+_NEAR: Final = 24  # characters around a multiple that may say of what it is
+
+_TAX: Final = r"(?:(?:consumption|sales) )?(?:tax(?:es)?|vat|gst|jct|mwst|ust|tva)"
+_WITH_TAX: Final = re.compile(
+    r"(?:消費)?税等?(?:込み?|を?含む|含み)|(?<![国])内税|(?:うち|(?<![一-鿿])内)(?=消費税)|"
+    + _words(
+        rf"(?:in[ck]l?|includ(?:ing|es)|inclusive(?: of)?|with)[. ]*{_TAX}\.?"
+        rf"|{_TAX}[ -](?:incl\.?|included|inclusive)|in[ck]l\.?(?= ?(?:[)\]]|$))|ttc"
+    )
+)
+_WITHOUT_TAX: Final = re.compile(
+    r"(?:消費)?税等?(?:抜き?|別|を?除く|を?含まず|を?含まない)|(?<![国海])外税|"
+    + _words(
+        rf"(?:ex[ck]l?|ex|exclud(?:ing|es)|exclusive(?: of)?|without|before|pre|plus|zzgl|ohne)[. -]*{_TAX}\.?"
+        rf"|{_TAX}[ -](?:excl\.?|excluded|exclusive|not included)|ex[ck]l\.?(?= ?(?:[)\]]|$))|hors taxes?"
+    )
+    + r"|\bHT\b"
+)
+_PERCENT_UNIT: Final = re.compile(rf"[%‰]|{_words('bps?|pct|percent|per cent|basis points?|prozent')}")
+_RATIO: Final = re.compile(
+    rf"比?率|割合|構成比|ウ[エェ][イー]ト|{_words('ratios?|weights?|weighting|percentage')}"
+)
+
+_BRACKETS: Final = re.compile(r"[(\[【〔<]([^()\[\]【】〔〕<>]*)[)\]】〕>]")
+_GAP: Final = "\0"
+_FILLER: Final = re.compile(rf"単位|{_words('in|of|en|units?|x')}|{_SHARES.pattern}|{_RATIO.pattern}|[\W_]")
+_AROUND_GAP: Final = re.compile(
+    r"(?:\b(?:in|en) |単位|[ :,、/_-])*\0(?:[\0 :,、/_.]|of\b|単位)*", re.IGNORECASE
+)
+_FORMAT_PIECE: Final = re.compile(r'"([^"]*)"|\\(.)|\[\$([^\]-]*)[^\]]*\]|\[[^\]]*\]|[_*].|(?i:general)|(.)')
+_DIVIDED: Final = re.compile(r"[0#?](,+)(?![0#?,])")
+_TEXT_MAX: Final = 1_000  # characters that are searched
+
+_CANCEL: Final = re.compile(
+    "取り?消し?|キャンセル|ｷｬﾝｾﾙ|無効|削除|抹消|赤伝|"
+    + _words(
+        "void(?:ed)?|cxl(?:e?d)?|cncl|canc|cancel(?:l?ed|l?ation)?|bust(?:ed)?|deleted?|reversed|reversal"
+        "|storno|storniert|stornierung|annul[ée]e?|annulation"
+    )
+)
+
+
+def find_hints(text: str) -> Hints:
+    """Return what a title, header or cell states about figures."""
+    text = _normalize(text)
+    scales = list(_find_scales(text))
+    has_tax, lacks_tax = _WITH_TAX.search(text), _WITHOUT_TAX.search(text)
+    return Hints(
+        currency=_find_currency(text),
+        scale=_only_scale(one.factor for one in scales if not one.of),
+        quantity_scale=_only_scale(one.factor for one in scales if one.of == "quantity"),
+        money_scale=_only_scale(one.factor for one in scales if one.of == "money"),
+        includes_tax=True if has_tax else False if lacks_tax else None,
+        is_percent=bool(_PERCENT_UNIT.search(text) or _RATIO.search(text)),
+    )
+
+
+def find_format_hints(number_format: str) -> Hints:
+    """Return what a cell's number format states about its stored value.
+
+    `#,##0,"千円"` divides by a thousand to show the value, so the stored value has no scale.
+    """
+    shown = digits = ""
+    for quoted, escaped, symbol, bare in _FORMAT_PIECE.findall(number_format[:_TEXT_MAX]):
+        digits += bare
+        shown += quoted or escaped or (f" {symbol} " if symbol else "") or re.sub(r"[0#?.,;@]", " ", bare)
+    hints = find_hints(shown.replace("\\", "¥"))
+    divisor = max((1000 ** len(commas) for commas in _DIVIDED.findall(digits)), default=1)
+
+    def of_stored(scale: int) -> int:
+        return 1 if scale == 1 else scale // divisor
+
+    return replace(
+        hints,
+        scale=of_stored(hints.scale),
+        quantity_scale=of_stored(hints.quantity_scale),
+        money_scale=of_stored(hints.money_scale),
+    )
+
+
+def strip_hints(name: str) -> str:
+    """Return a column's name without currency, unit and tax note: 手数料 for 手数料（税込）.
+
+    A word such as 率 or "ratio" stays unless it is in brackets: it is the name.
+    """
+    text = _normalize(name)
+    spans = [(one.start, one.end) for one in _find_scales(text)]
+    for pattern in (_CURRENCY, _WITH_TAX, _WITHOUT_TAX, _PERCENT_UNIT):
+        spans += [found.span() for found in pattern.finditer(text)]
+    for start, end in spans:
+        text = text[:start] + _GAP * (end - start) + text[end:]
+    text = _BRACKETS.sub(lambda found: found[0] if _FILLER.sub("", found[1]) else _GAP, text)
+    return " ".join(_AROUND_GAP.sub(" ", text).split())
+
+
+def find_cancel_word(text: str) -> str:
+    """Return the word in a cell that may take a trade back, such as 取消 or VOID; empty if there is none."""
+    found = _CANCEL.search(unicodedata.normalize("NFKC", text))
+    return found[0] if found else ""
+
+
+def _normalize(text: str) -> str:
+    return " ".join(unicodedata.normalize("NFKC", text[:_TEXT_MAX]).split())
+
+
+def _find_currency(text: str) -> str:
+    found = {code for code in _LABELLED_CODE.findall(text) if code in _ALSO_WORDS - {"ALL"}}
+    for match in _CURRENCY.finditer(text):
+        group = (match.lastindex or 0) - 1
+        found.add(_NAMED_CURRENCIES[group] if group < len(_NAMED_CURRENCIES) else match[0].upper())
+    if found & _DOLLARS:
+        found.discard(DOLLAR)
+    if PENCE in found:
+        found.discard("GBP")
+    return SEVERAL if len(found) > 1 else next(iter(found), "")
+
+
+@dataclass(frozen=True, slots=True)
+class _Scale:
+    """A unit in a text. of: "quantity", "money", or empty."""
+
+    factor: int
+    of: str
+    start: int
+    end: int
+
+
+def _find_scales(text: str) -> Iterator[_Scale]:
+    yield from (_Scale(UNKNOWN_SCALE, "", *found.span()) for found in _LOTS.finditer(text))
+    for found in _MULTIPLE.finditer(text):
+        start, end = found.span()
+        before = text[max(start - _NEAR, 0) : start]
+        between = _BETWEEN.match(text, end)
+        at = between.end() if between else end
+        shares = _SHARES.match(text, at)
+        unit = shares or _CURRENCY.match(text, at)
+        lead = _BEFORE.sub("", before)
+        currency = next((one for one in _CURRENCY.finditer(lead) if one.end() == len(lead)), None)
+        of = "quantity" if shares else "money" if unit or (currency and not found["kanji"]) else ""
+        end = unit.end() if unit else end
+        opening = lead[: currency.start()] if currency else before
+        if _PER.match(text, end):
+            yield _Scale(UNKNOWN_SCALE, "", start, end)
+        elif _is_unit(found, opening.rstrip(), text[end:].lstrip(), is_of_something=bool(of)):
+            yield _Scale(_parse_factor(found), of, start, end)
+
+
+def _is_unit(found: re.Match[str], before: str, after: str, *, is_of_something: bool) -> bool:
+    """Return whether a multiple is a unit, and not a quantity (1,000株) or a part of a name (千葉)."""
+    is_bracketed = before.endswith(("(", "[", "【")) and after.startswith((")", "]", "】"))
+    is_labelled = bool(_UNIT_LABEL.search(before)) or after.startswith("単位")
+    if found["digits"]:
+        is_plural = found[0].endswith("s")
+        return is_labelled or is_plural or (is_bracketed and is_of_something and before[:-1].strip() != "")
+    if found["kanji"]:
+        return is_of_something or is_bracketed or is_labelled
+    word = found[0].lower()
+    if word == "t":
+        return bool(found["prefix"])
+    return word not in _SHORT or is_of_something or is_bracketed
+
+
+def _parse_factor(found: re.Match[str]) -> int:
+    if found["digits"]:
+        return int(found["digits"].replace(",", ""))
+    if found["kanji"]:
+        return prod(_KANJI[letter] for letter in found["kanji"])
+    return next(factor for factor, words in _MULTIPLES if re.fullmatch(words, found[0], re.IGNORECASE))
+
+
+def _only_scale(factors: Iterable[int]) -> int:
+    different = set(factors)
+    return UNKNOWN_SCALE if len(different) > 1 else next(iter(different), 1)
