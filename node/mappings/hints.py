@@ -120,7 +120,8 @@ _WITH_TAX: Final = re.compile(
 _WITHOUT_TAX: Final = re.compile(
     r"(?:消費)?税等?(?:抜き?|別|を?除く|を?含まず|を?含まない)|(?<![国海])外税|"
     + _words(
-        rf"(?:ex[ck]l?|ex|exclud(?:ing|es)|exclusive(?: of)?|without|before|pre|plus|zzgl|ohne)[. -]*{_TAX}\.?"
+        rf"(?:ex[ck]l?|ex|exclud(?:ing|es)|exclusive(?: of)?|without|before|pre|plus|zzgl|ohne)"
+        rf"[. -]*{_TAX}\.?"
         rf"|{_TAX}[ -](?:excl\.?|excluded|exclusive|not included)|ex[ck]l\.?(?= ?(?:[)\]]|$))|hors taxes?"
     )
     + r"|\bHT\b"
