@@ -144,7 +144,7 @@ def test_a_minus_says_the_side_where_no_column_does(view: View, file: Saved):
 
 
 def test_a_list_that_is_too_long_is_told_so_before_anything_is_asked(view: View):
-    head, *rows = saved.sales_by_their_minus().replace(b"Trade Date", b"Noted").splitlines(keepends=True)
+    head, *rows = saved.sales_by_their_minus().replace(b"Trade Date", b"Note").splitlines(keepends=True)
     assert looked_at(view, INVESTOR, List("trades", head + b"".join(rows)), {}).questions
     long = head + b"".join(rows * 400)
     look = looked_at(view, INVESTOR, List("trades", long), {})
