@@ -52,6 +52,7 @@ class Event(Term):
     ALL_REVERSED = "all_reversed"
     CANCELLATION_SENT = "cancellation_sent"
     CANCELLED = "cancelled"
+    REINSTATED = "reinstated"
 
 
 _UNANSWERED: Final = (State.WRITTEN, State.DELIVERED, State.REFUSED_BY_NETWORK)
@@ -81,6 +82,7 @@ TRANSITIONS: Final[Mapping[Event, tuple[tuple[State, ...], State]]] = MappingPro
         Event.ALL_REVERSED: ((State.PARTLY_SETTLED, State.SETTLED), State.REVERSED),
         Event.CANCELLATION_SENT: ((State.HELD, *_OPEN), State.CANCELLATION_REQUESTED),
         Event.CANCELLED: ((*_OPEN, State.CANCELLATION_REQUESTED), State.CANCELLED),
+        Event.REINSTATED: ((State.CANCELLED,), State.ACCEPTED),
     }
 )
 """For each event, the states in which it counts and the state that follows. In others it changes nothing."""
@@ -101,6 +103,7 @@ _EVENTS: Final[Mapping[Stage, Event]] = MappingProxyType(
 )
 _NOT_FOUND: Final = "NRGN"  # the reason of a rejected cancellation: there is no such instruction
 _LIVE: Final = (Event.ACCEPTED, Event.UNMATCHED, Event.MATCHED, Event.PENDING)
+_OVER: Final = (State.SETTLED, State.CANCELLED)
 _SHOWN: Final = (None, Marker.NAK, Marker.PRECONFIRMED)
 
 
@@ -110,6 +113,8 @@ class Progress:
 
     settled: the quantity. status: the custodian's last one that counts. unknown_codes: those sent since.
     is_cancellation_refused: the custodian or the network has refused the request to cancel it.
+    cancellation_nak: the network's refusal of that request, until a copy of it arrives.
+    is_reinstated: the custodian has reported it as cancelled and then as live. Either may be the later one.
     """
 
     state: State
@@ -118,6 +123,8 @@ class Progress:
     unknown_codes: tuple[str, ...] = ()
     discrepancies: tuple[Discrepancy, ...] = ()
     is_cancellation_refused: bool = False
+    cancellation_nak: str | None = None
+    is_reinstated: bool = False
 
     @property
     def is_dead(self) -> bool:
@@ -147,9 +154,10 @@ def progress_of(
     for answer in answers:
         replay.take(answer)
     state = replay.state
+    is_refused = replay.is_cancellation_refused or replay.cancellation_nak is not None
     if is_taken_back and state is State.REFUSED_BY_NETWORK:
         state = next_state(state, Event.CANCELLED)
-    elif is_taken_back and not replay.is_cancellation_refused:
+    elif is_taken_back and not is_refused:
         state = next_state(state, Event.CANCELLATION_SENT)
     return Progress(
         state=state,
@@ -157,7 +165,9 @@ def progress_of(
         status=replay.status,
         unknown_codes=tuple(replay.unknown_codes),
         discrepancies=replay.tally.discrepancies,
-        is_cancellation_refused=is_taken_back and replay.is_cancellation_refused,
+        is_cancellation_refused=is_taken_back and is_refused,
+        cancellation_nak=replay.cancellation_nak if state not in _OVER else None,
+        is_reinstated=replay.is_reinstated and state not in _OVER,
     )
 
 
@@ -167,27 +177,31 @@ class _Replay:
     def __init__(self, instruction: SettlementInstruction) -> None:
         self._instruction = instruction
         self._has_arrived = False  # a NAK is then about another copy of the message
+        self._has_request_arrived = False  # the same for the request to cancel it
         self._is_cancelled = False
-        self._was_not_found = False  # it counts as cancelled only until the custodian reports it as live
+        self._is_final = False  # cancelled as requested: a live status that follows was overtaken
         self._seen = set[tuple[str, CustodianStatus]]()
         self.tally = Tally(instruction)
         self.state = State.WRITTEN
         self.status: CustodianStatus | None = None
         self.unknown_codes = dict[str, None]()
         self.is_cancellation_refused = False
+        self.cancellation_nak: str | None = None
+        self.is_reinstated = False
 
     def take(self, answer: CustodianAnswer) -> None:
         """Apply one answer."""
         is_own = answer.about == self._instruction.reference
+        # A cancellation may come together with the last matching status, which then says nothing new.
+        can_reinstate = is_own and all(one.stage is not Stage.CANCELLED for one in answer.statuses)
         for status in self._new_statuses(answer):
+            event = self._event(status) if is_own else self._event_of_request(status)
+            if can_reinstate and event in _LIVE and self.state is State.CANCELLED and not self._is_final:
+                self._reinstate()
             before = self.state
-            event = self._event(status) if is_own else self._event_of_cancellation(status)
-            if self._was_not_found and is_own and event in _LIVE and before is State.CANCELLED:
-                before, self._is_cancelled, self._was_not_found = State.REJECTED, False, False
-                self.is_cancellation_refused = True
             self.state = next_state(before, event) if event is not None else before
-            is_over = before in (State.SETTLED, State.CANCELLED)
-            if marker_of(status) in _SHOWN and not is_over and not self._is_stale(event, status):
+            is_shown = marker_of(status) in (_SHOWN if is_own else (None,)) and before not in _OVER
+            if is_shown and not self._is_stale(event, status):
                 self.status, self.unknown_codes = status, {}
         self.unknown_codes |= dict.fromkeys(marker_texts(answer, Marker.UNKNOWN))
         if answer.settled is not None or (is_own and has_marker(answer, Marker.UNKNOWN)):
@@ -195,9 +209,16 @@ class _Replay:
             self.state = next_state(self.state, Event.DELIVERED)
         if answer.settled is not None and self.tally.add(answer, answer.settled):
             self.state = next_state(self.state, self._event_of_balance(is_reversal=answer.takes_back))
-            self.status, self.unknown_codes = None, {}
+            self.status, self.unknown_codes, self.is_reinstated = None, {}, False
         if self._is_cancelled:  # also if a reversal comes after the cancellation
             self.state = next_state(self.state, Event.CANCELLED)
+
+    def _reinstate(self) -> None:
+        """Count a cancelled instruction as live again."""
+        self._is_cancelled, self.is_reinstated, self.status = False, True, None
+        self.state = next_state(self.state, Event.REINSTATED)
+        if self.tally.balance > 0:
+            self.state = next_state(self.state, Event.PART_CONFIRMED)
 
     def _new_statuses(self, answer: CustodianAnswer) -> Iterator[CustodianStatus]:
         """Yield an answer's statuses, but for those that a duplicate repeats and for a NAK of a copy."""
@@ -206,7 +227,8 @@ class _Replay:
         for status in map(unmarked, answer.statuses):
             is_repeated = is_duplicate and (answer.about, status) in self._seen
             self._seen.add((answer.about, status))
-            if not is_repeated and not (is_own and self._has_arrived and marker_of(status) == Marker.NAK):
+            has_arrived = self._has_arrived if is_own else self._has_request_arrived
+            if not is_repeated and not (has_arrived and marker_of(status) == Marker.NAK):
                 yield status
 
     def _event(self, status: CustodianStatus) -> Event | None:
@@ -224,17 +246,27 @@ class _Replay:
             return self._event_of_cancellation(status)
         return _EVENTS[status.stage]
 
-    def _event_of_cancellation(self, status: CustodianStatus) -> Event | None:
-        """Classify a status of the request to cancel it."""
-        if marker_of(status) not in _SHOWN:
+    def _event_of_request(self, status: CustodianStatus) -> Event | None:
+        """Classify a status that names the request to cancel it."""
+        marker = marker_of(status)
+        if marker == Marker.NAK:
+            self.cancellation_nak = status.reasons[0].text
             return None
+        self._has_request_arrived, self.cancellation_nak = True, None
+        if marker not in _SHOWN:
+            return None
+        self._is_final |= status.stage is Stage.CANCELLED
+        return self._event_of_cancellation(status)
+
+    def _event_of_cancellation(self, status: CustodianStatus) -> Event | None:
+        """Classify a status about cancelling it, under either reference."""
         is_refusal = status.stage in (Stage.REFUSED, Stage.CANCEL_REFUSED)
         is_gone = self.state is State.REJECTED and any(one.code == _NOT_FOUND for one in status.reasons)
+        self.is_cancellation_refused |= is_refusal
         if status.stage is Stage.CANCELLED or (is_refusal and is_gone):
-            self._was_not_found = status.stage is not Stage.CANCELLED
+            self._is_final |= self._has_request_arrived and not self.is_cancellation_refused
             self._is_cancelled = True
             return Event.CANCELLED
-        self.is_cancellation_refused |= is_refusal
         event = _EVENTS.get(status.stage)
         return event if event in (Event.UNMATCHED, Event.MATCHED, Event.PENDING) else None
 

@@ -51,6 +51,26 @@ REASONS: Mapping[str, tuple[str, str]] = MappingProxyType(
         "DSET": ("it has settled already", "すでに決済されています"),
         "NRGN": ("the custodian does not find the instruction", "カストディアンに該当する指図がありません"),
         "DPRG": ("it is being settled", "決済処理中です"),
+        "CANI": ("it is cancelled at our request", "当方の依頼により取り消されました"),
+        "CANS": ("the settlement system has cancelled it", "決済システムが取り消しました"),
+        "CSUB": ("the custodian's agent has cancelled it", "カストディアンの代理人が取り消しました"),
+        "CTHP": ("a third party has cancelled it", "第三者が取り消しました"),
+        "CORP": ("it is cancelled for a corporate action", "コーポレートアクションにより取り消されました"),
+        "CANZ": ("it is cancelled in order to settle in parts", "分割決済のため取り消されました"),
+        "CONF": ("the cancellation waits for the counterparty", "取消は相手方の確認待ちです"),
+        "NSTP": ("the custodian processes it by hand", "カストディアンが手作業で処理しています"),
+        "PODU": ("it may be a duplicate", "指図が重複している可能性があります"),
+        "YCOL": ("collateral is missing on our side", "当方の担保が不足しています"),
+        "BLOC": ("our account is blocked", "当方の口座が凍結されています"),
+        "SBLO": ("our securities are blocked", "当方の証券が凍結されています"),
+        "LALO": ("our securities are out on loan", "当方の証券が貸出中です"),
+        "NOFX": ("our foreign exchange instruction is missing", "当方の為替の指図がありません"),
+        "DOCY": ("documents are missing on our side", "当方の書類が不足しています"),
+        "DOCC": ("documents are missing on the counterparty's side", "相手方の書類が不足しています"),
+        "LINK": ("it waits for a linked instruction", "関連する指図を待っています"),
+        "LAAW": ("it waits for securities from another trade", "別の取引による証券の受取を待っています"),
+        "PART": ("it settles in parts", "分割して決済されます"),
+        "CYCL": ("it waits for the next settlement cycle", "次の決済サイクルを待っています"),
     }
 )
 LACKING: Mapping[str, tuple[str, str]] = MappingProxyType(
@@ -92,18 +112,54 @@ CONFIRMED_FIELDS: Mapping[str, tuple[str, str]] = MappingProxyType(
         "cash_direction": ("direction of cash", "入出金区分"),
         "account": ("safekeeping account", "保管口座"),
         "cash_account": ("cash account", "資金口座"),
+        "place": ("place of settlement", "決済場所"),
+        "agent": ("agent of the counterparty", "相手方の決済代理人"),
     }
 )
 """The fields in which a confirmation is compared with its instruction."""
+_CONFIRMED_VALUES: Mapping[tuple[str, str], tuple[str, str]] = MappingProxyType(
+    {
+        ("direction", "receive"): ("receive", "受け"),
+        ("direction", "deliver"): ("deliver", "渡し"),
+        ("payment", "free"): ("free of payment", "無償決済"),
+        ("payment", "against payment"): ("against payment", "DVP決済"),
+        ("quantity_type", "units"): ("units", "株数・口数"),
+        ("quantity_type", "face_amount"): ("face amount", "額面"),
+        ("cash_direction", "debit"): ("debit", "出金"),
+        ("cash_direction", "credit"): ("credit", "入金"),
+    }
+)
 
 
 def discrepancy_in_words(field: str, confirmed: str, instructed: str) -> tuple[str, str]:
     """Describe a difference between a confirmation and its instruction, in English and Japanese."""
     english, japanese = CONFIRMED_FIELDS.get(field, (field, field))
+    values, values_ja = values_in_words(field, confirmed, instructed)
     return (
-        f"the custodian confirms another {english}: {confirmed}, instructed {instructed}",
-        f"決済通知の{japanese}が指図と違います: 通知は{confirmed}、指図は{instructed}",
+        f"the custodian confirms another {english}: {values}",
+        f"決済通知の{japanese}が指図と違います: {values_ja}",
     )
+
+
+def values_in_words(field: str, confirmed: str, instructed: str) -> tuple[str, str]:
+    """State the confirmed and the instructed value of a field, in English and Japanese."""
+    (one, one_ja), (other, other_ja) = (
+        _CONFIRMED_VALUES.get((field, value), (value, value)) for value in (confirmed, instructed)
+    )
+    english, japanese = f"{one}, instructed {other}", f"通知は{one_ja}、指図は{other_ja}"
+    if is_padded_account(field, confirmed, instructed):
+        return f"{english} (they differ only in leading zeros)", f"{japanese}(違いは先頭のゼロのみ)"
+    return english, japanese
+
+
+def is_padded_account(field: str, confirmed: str, instructed: str) -> bool:
+    """Return whether two accounts differ only in leading zeros. They may still be two accounts."""
+    return field in ("account", "cash_account") and confirmed.lstrip("0") == instructed.lstrip("0")
+
+
+def cancellation_nak_in_words(nak: str) -> tuple[str, str]:
+    """Describe the network's refusal of a cancellation, in English and Japanese."""
+    return f"SWIFT has refused the cancellation ({nak})", f"SWIFTが取消依頼を拒否しました({nak})"
 
 
 def in_words(code: str, text: str) -> tuple[str, str]:
@@ -112,4 +168,5 @@ def in_words(code: str, text: str) -> tuple[str, str]:
         return f"SWIFT has refused the message ({text})", f"SWIFTが電文を拒否しました({text})"
     if code == Marker.PRECONFIRMED:
         return text, f"事前確認であり、決済は完了していません({text.rpartition(' ')[2].strip('()')})"
-    return REASONS.get(code, (text or code, text or code))
+    unknown = (text, text) if text or not code else (f"reason code {code}", f"理由コード: {code}")
+    return REASONS.get(code, unknown)

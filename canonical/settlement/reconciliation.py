@@ -18,9 +18,23 @@ from canonical.currencies import MINOR_UNITS
 from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason, SettledPart, Stage
 from canonical.settlement.instruction import Movement, QuantityType, SettlementInstruction
 from canonical.settlement.markers import Marker, has_marker, marker_texts, with_status
+from canonical.settlement.participants import Participant, identify_agent
+from canonical.settlement.standing_details import is_same_place
 
 _DIFFERENCE: Final = re.compile(r"(\w+): confirmed (.*), instructed (.*)", re.DOTALL)
 _VALUE_CHARACTERS_MAX: Final = 100
+
+
+class ConfirmedParty(Canonical):
+    """The delivering or the receiving side in a confirmation.
+
+    place: its depository. agent: a BIC. participant: the agent's number, given by `issuer`.
+    """
+
+    place: str | None = None
+    agent: str | None = None
+    participant: str | None = None
+    issuer: str | None = None
 
 
 class ConfirmedDetails(Canonical):
@@ -41,6 +55,9 @@ class ConfirmedDetails(Canonical):
     account: str | None = None
     cash_account: str | None = None
     is_debit: bool | None = None
+    place: str | None = None
+    delivering: ConfirmedParty | None = None
+    receiving: ConfirmedParty | None = None
 
 
 class Discrepancy(NamedTuple):
@@ -86,6 +103,25 @@ def _pairs(
     if details.is_debit is not None and details.movement in (None, instruction.movement):
         pays = (instruction.movement is Movement.RECEIVE) is (instruction.net.amount >= 0)
         yield "cash_direction", "debit" if details.is_debit else "credit", "debit" if pays else "credit"
+    if details.movement in (None, instruction.movement):
+        yield from _party_pairs(details, instruction)
+
+
+def _party_pairs(
+    details: ConfirmedDetails, instruction: SettlementInstruction
+) -> Iterator[tuple[str, object, object]]:
+    """Yield the place and the counterparty's agent. An instruction names no agent of the own side."""
+    party = details.delivering if instruction.movement is Movement.RECEIVE else details.receiving
+    party = party or ConfirmedParty()
+    agent = identify_agent(instruction.other, instruction.place)
+    bics = [("place", party.place or details.place, instruction.place)]
+    if not isinstance(agent, Participant):
+        bics.append(("agent", party.agent, agent))
+    elif agent.scheme.startswith(party.issuer or ""):  # ISO 20022 has the scheme's first four characters
+        yield "agent", party.participant, agent.number
+    for name, confirmed, instructed in bics:
+        if confirmed and instructed and not is_same_place(confirmed, instructed):
+            yield name, confirmed, instructed
 
 
 def _is_rounded(confirmed: Decimal, price: Decimal) -> bool:
@@ -126,7 +162,7 @@ class Tally:
 
     def add(self, answer: CustodianAnswer, part: SettledPart) -> bool:
         """Take a confirmation or a reversal; return whether it has changed the balance."""
-        if self._is_repeated(answer, part):
+        if self._is_repeated(answer, part) or self._replace_duplicate(answer, part):
             return False
         opposite = self._find_opposite(answer, part)
         if opposite is not None:
@@ -148,11 +184,19 @@ class Tally:
             return was_said
         if answer.takes_back:
             return was_said and self._find_opposite(answer, part) is None
-        return bool(alike) and (
-            part.remains is not None
-            or total((self.balance, part.quantity)) > self.instruction.quantity
-            or any(one.reference == answer.reference or has_marker(one, Marker.DUPLICATE) for one in alike)
-        )
+        if any(one.reference == answer.reference for one in alike):
+            return True
+        # Two parts cannot leave the same rest. Above the instructed quantity, it may have settled twice.
+        has_room = total((self.balance, part.quantity)) <= self.instruction.quantity
+        return bool(alike) and part.remains is not None and has_room
+
+    def _replace_duplicate(self, answer: CustodianAnswer, part: SettledPart) -> bool:
+        """Put a confirmation in the place of its duplicate that came first; return whether there is one."""
+        for index, one in enumerate(self._open):
+            if has_marker(one.answer, Marker.DUPLICATE) and _is_alike(one, answer, part):
+                self._open[index] = one._replace(answer=answer)
+                return True
+        return False
 
     def _find_opposite(self, answer: CustodianAnswer, part: SettledPart) -> _Entry | None:
         """Find the confirmation that a reversal takes back, or the reverse; one that differs first."""

@@ -12,7 +12,7 @@ from dataclasses import replace
 from canonical.settlement.disputes import Dispute, find_disputes
 from canonical.settlement.instruction import CounterpartyClaim, SettlementInstruction
 from canonical.settlement.next_step import Instructed, Standing, next_instruction
-from canonical.settlement.standing_details import Traded, TwoFitError, chosen, is_same_place
+from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, chosen, is_same_place
 from canonical.trade import SettlementSide
 from node.register.ledger_time import on_the_clock
 from node.settlement.standing_details import details_for
@@ -43,10 +43,16 @@ def completed(
         ):
             return as_told
     claim = due.claim or CounterpartyClaim()
-    found = _with_book(connection, due, claim.place)
-    # The place belongs to neither side. If their messages differ in it, the trade's result tells both.
-    compared = replace(claim, place=None) if due.place else claim
-    found = replace(found, place=found.place or claim.place, claim=compared)
+    entry = _find_entry(connection, due, claim.place)
+    place, own = (entry.place, entry.own) if entry is not None else (None, None)
+    found = replace(
+        due,
+        place=due.place or place or claim.place,
+        own=_with_accounts(due.own, own) if due.own else own,
+        # The book's place is in the owner's message by now, if that had none. Without a place in the book,
+        # each side instructs its own, and the trade's result tells both of the difference.
+        claim=claim if place else replace(claim, place=None),
+    )
     return found if find_disputes(found) else replace(found, claim=None)
 
 
@@ -57,34 +63,37 @@ def _as_told(due: SettlementInstruction, told: SettlementInstruction) -> Settlem
     """
     is_claimed = due.claim is not None and told.place is not None and due.claim.place == told.place
     place = told.place if is_claimed else due.place or told.place
-    own = told.own if due.own is None or _with_account(due.own, told.own) == told.own else due.own
+    own = told.own if due.own is None or _with_accounts(due.own, told.own) == told.own else due.own
     return replace(due, place=place, own=own, other=due.other or told.other, claim=told.claim)
 
 
-def _with_book(
+def _find_entry(
     connection: sqlite3.Connection, due: SettlementInstruction, claimed_place: str | None
-) -> SettlementInstruction:
-    """Fill in the place and the owner's details that its messages leave out."""
-    if due.place is not None and due.own is not None and due.own.account is not None:
-        return due
+) -> StandingDetail | None:
+    """Find the book's entry for a fund. The counterparty's place may choose one, but cannot bypass them."""
     book = details_for(connection, due.owner.lei or "", due.account.code)
     isin, settles = due.terms.instrument.isin, due.terms.settlement_date
-    traded = Traded(due.account.code, due.net.currency, isin, due.place, settles=settles)
+    places = [due.place] if due.place else [claimed_place, None]
+    if claimed_place and not due.place:  # the depositories of the security's country, as the book has them
+        home = {one.place for one in book if one.place and one.place[4:6] == (isin or "")[:2]}
+        places += sorted(home)
+    entries = (chosen(book, Traded(due.account.code, due.net.currency, isin, one, settles)) for one in places)
     try:
-        # The counterparty's place may choose among the approved entries, but cannot bypass them.
-        found = chosen(book, traded._replace(place=due.place or claimed_place)) or chosen(book, traded)
+        return next((one for one in entries if one is not None), None)
     except TwoFitError:
-        return due  # nobody can tell which is meant: it stays as the messages have it
-    if found is None:
-        return due
-    own = _with_account(due.own, found.own) if due.own else found.own
-    return replace(due, place=due.place or found.place, own=own)
+        return None  # nobody can tell which is meant: it stays as the messages have it
 
 
-def _with_account(stated: SettlementSide, known: SettlementSide | None) -> SettlementSide:
-    """Add the known safekeeping account to details that name the same agent and no account."""
-    if stated.account or known is None or not is_same_place(stated.agent or "", known.agent or ""):
+def _with_accounts(stated: SettlementSide, known: SettlementSide | None) -> SettlementSide:
+    """Add the known accounts that are left out by details with the same agent, and no other account."""
+    if known is None or not is_same_place(stated.agent or "", known.agent or ""):
         return stated
+    if stated.account not in (None, known.account):
+        return stated
+    is_same_bank = stated.cash_agent is None or is_same_place(stated.cash_agent, known.cash_agent or "")
+    if stated.cash_account is None and is_same_bank:
+        bank = stated.cash_agent or known.cash_agent
+        stated = replace(stated, cash_agent=bank, cash_account=known.cash_account)
     return replace(stated, account=known.account)
 
 

@@ -19,7 +19,7 @@ from canonical.contracts.matching.v1.records import Half, half_key
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Party
 from canonical.message import Role
-from canonical.result import OUTCOME, Result, Status, TradeStatus
+from canonical.result import OUTCOME, Result, TradeStatus, is_reply_only
 from canonical.settlement.agreed import agreed_funds
 from canonical.settlement.identifiers import unique_trade_identifier
 from canonical.settlement.instruction import Function, Movement, SettlementInstruction
@@ -352,20 +352,9 @@ def _told(connection: sqlite3.Connection, trade: str) -> Result | None:
             return None
         result = OUTCOME.validate_json(outcome)
         assert isinstance(result, Result), "as asked for"
-        if result.status not in _STANDS and result.change is None and not _is_reply_only(result):
+        if result.status not in _STANDS and result.change is None and not is_reply_only(result):
             return result
     return None
-
-
-def _is_reply_only(result: Result) -> bool:
-    """Return whether a result of an agreed trade answers one message instead of stating what was agreed.
-
-    That is a calculation request, a repetition of some funds, or other figures sent after an affirmation.
-    """
-    has_all_funds = 0 < sum(fund.status.is_matched for fund in result.funds) == len(result.funds)
-    is_whole = has_all_funds and len(result.funds) == result.funds_total
-    differs = result.block.status is Status.MISMATCHED
-    return _is_agreed(result) and (bool(result.requests) or differs or not is_whole)
 
 
 def _was_agreed_within(connection: sqlite3.Connection, trade: str, span: Span) -> bool:

@@ -10,7 +10,12 @@ from canonical.settlement.answer import Stage
 from canonical.settlement.lifecycle import State, delivered
 from canonical.settlement.next_step import Standing
 from canonical.settlement.quantity_type import DOUBTS, KindDoubt
-from canonical.settlement.reason_words import LACKING, discrepancy_in_words, in_words
+from canonical.settlement.reason_words import (
+    LACKING,
+    cancellation_nak_in_words,
+    discrepancy_in_words,
+    in_words,
+)
 from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import Turn, lacking, who_acts
 from node.settlement.holds import Hold, HoldReason
@@ -44,6 +49,7 @@ class Settling:
     is_second: an instruction that this one has replaced is live, or has settled, after all.
     standing: `incomplete` until this node's link has delivered it. hold: why this node does not send it.
     doubt: why it was not sent, where the kind of security is in doubt.
+    cancellation_nak, is_reinstated: as in `Progress`.
     """
 
     account: str
@@ -63,6 +69,8 @@ class Settling:
     doubt: KindDoubt | None = None
     hold: Hold | None = None
     discrepancies: tuple[Discrepancy, ...] = ()
+    cancellation_nak: str | None = None
+    is_reinstated: bool = False
 
     @property
     def is_stuck(self) -> bool:
@@ -71,7 +79,7 @@ class Settling:
             return self.is_second or self.hold is None or self.hold.reason is not HoldReason.DISMISSED
         is_reported = self.standing is Standing.INSTRUCTED and self.turn is not Turn.NOBODY
         is_wrong = self.is_second or bool(self.discrepancies) or self.state is State.REVERSED
-        return is_reported or is_wrong or self.standing in _STUCK
+        return is_reported or is_wrong or self.is_reinstated or self.standing in _STUCK
 
 
 def settling(connection: sqlite3.Connection, institution: str, trade: str) -> tuple[Settling, ...]:
@@ -114,6 +122,8 @@ def _settling(connection: sqlite3.Connection, records: list[InstructionRecord]) 
         doubt=hold.doubt if hold is not None else None,
         hold=hold,
         discrepancies=progress.discrepancies,
+        cancellation_nak=progress.cancellation_nak,
+        is_reinstated=progress.is_reinstated and standing is Standing.INSTRUCTED,
     )
 
 
@@ -128,6 +138,8 @@ def _reasons(record: InstructionRecord) -> Iterator[tuple[str, str]]:
     progress = record.progress
     if progress.status is not None:
         yield from (in_words(one.code, one.text) for one in progress.status.reasons)
+    if progress.cancellation_nak is not None:
+        yield cancellation_nak_in_words(progress.cancellation_nak)
     yield from (discrepancy_in_words(*one) for one in progress.discrepancies)
     for code in progress.unknown_codes:
         yield f"the custodian reports the status {code}", f"カストディアンからの状況コード: {code}"

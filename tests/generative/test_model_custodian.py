@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import ClassVar
 
+import pytest
 from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import (
@@ -59,6 +60,7 @@ class Entry:
     state: str = "delivered"
     parts: tuple[int, ...] = ()
     request: str | None = None
+    is_withdrawn: bool = False  # the custodian has cancelled it on its own, and may reinstate it
 
 
 class ModelCustodian:
@@ -91,10 +93,21 @@ class ModelCustodian:
         entry.state = {0: "reversed", QUANTITY: "settled"}.get(sum(entry.parts), "partly_settled")
         self._answer(raw.replace(b"NEWM", b"RVSL") if move == "reverse" else raw)
 
+    def withdraw(self, entry):
+        """Cancel an instruction without a request."""
+        self._answer(status(entry.reference, "IPRC//CAND"))
+        entry.state, entry.is_withdrawn = "cancelled", True
+
+    def reinstate(self, entry):
+        """Make a withdrawn instruction live again."""
+        entry.is_withdrawn = False
+        self.move(entry, "match")
+
     def decide(self, entry, agrees):
         """Answer a request to cancel."""
         self._answer(status(entry.request, "CPRC//PACK"))
-        is_done = agrees and entry.state != "settled"
+        is_done = entry.is_withdrawn or (agrees and entry.state != "settled")
+        entry.is_withdrawn = False
         self._answer(status(entry.request, "CPRC//CAND" if is_done else "CPRC//DEND"))
         entry.state, entry.request = "cancelled" if is_done else entry.state, None
 
@@ -176,6 +189,23 @@ class Settlement(RuleBasedStateMachine):
         if not is_late:
             self.deliver()
 
+    @precondition(lambda self: self.last.state in ("accepted", "matched") and not self.last.request)
+    @rule(reinstates=st.booleans(), is_swapped=st.booleans())
+    def custodian_cancels_alone(self, reinstates, is_swapped):
+        """The custodian cancels and may reinstate, or its cancellation overtakes its last status."""
+        self.deliver()
+        entry = self.last
+        if is_swapped and not reinstates:
+            self.custodian.move(entry, "match")
+        self.custodian.withdraw(entry)
+        if is_swapped and not reinstates:
+            self.custodian.outbox.reverse()
+            self.is_in_order = False
+        if reinstates:
+            self.custodian.reinstate(entry)
+        self.reached["reinstated" if reinstates else "withdrawn"] += 1
+        self.deliver()
+
     @precondition(lambda self: self.last.request)
     @rule(agrees=st.sampled_from([True] * 3 + [False]), is_late=st.booleans())
     def custodian_decides(self, agrees, is_late):
@@ -215,13 +245,15 @@ class Settlement(RuleBasedStateMachine):
     def the_page_agrees_with_the_custodian(self):
         """Check the page, unless answers are under way."""
         last = self.last
-        if self.custodian.outbox or not (self.is_in_order or last.state in ("settled", "cancelled")):
+        is_final = last.state in ("settled", "cancelled") and not last.is_withdrawn
+        if self.custodian.outbox or not (self.is_in_order or is_final):
             return
         waits = last.request is not None and last.state != "settled"
         html = self.runner.run(self.page.text("/trades/B-1"))
         [shown] = re.findall(r'data-key="settling-F1" data-state="(\w+)"', html)
         assert shown == ("cancellation_requested" if waits else last.state)
-        assert shown != "cancelled" or self.is_cancelled or last.parts, "its successor is missing"
+        has_no_successor = self.is_cancelled or last.parts or last.is_withdrawn
+        assert shown != "cancelled" or has_no_successor, "its successor is missing"
         self.reached[shown] += 1
 
 
@@ -252,5 +284,23 @@ def test_a_rejected_instruction_is_repaired_after_an_amendment():
             step()
             machine.the_page_agrees_with_the_custodian()
         assert [one.state for one in machine.custodian.books.values()] == ["cancelled", "matched"]
+    finally:
+        machine.teardown()
+
+
+@pytest.mark.parametrize("reinstates", [True, False], ids=["reinstated", "overtaken"])
+def test_a_live_status_follows_the_custodians_own_cancellation(reinstates):
+    """The node cannot tell the two apart. In both, one instruction is live in the end."""
+    machine = Settlement()
+    try:
+        for step in (
+            lambda: machine.custodian_works([1], is_late=False),  # accepted
+            lambda: machine.custodian_cancels_alone(reinstates=reinstates, is_swapped=True),
+            lambda: machine.change_the_trade(cancels=False, choice=2, is_late=False),
+            lambda: machine.custodian_decides(agrees=True, is_late=False),
+        ):
+            step()
+            machine.the_page_agrees_with_the_custodian()
+        assert [one.state for one in machine.custodian.books.values()] == ["cancelled", "delivered"]
     finally:
         machine.teardown()

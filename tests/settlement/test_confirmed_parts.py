@@ -58,9 +58,9 @@ async def test_what_was_taken_back_can_settle_again_under_the_same_reference(sce
     ("said", "found"),
     [
         ([part("1", 8_000, 12_000), part("2", 8_000, 12_000)], 8_000),
-        ([part("1", 8_000, 12_000), part("2", 8_000, 4_000), part("3", 8_000, 12_000)], 16_000),
+        ([part("1", 6_000, 14_000), part("2", 6_000, 8_000), part("3", 6_000, 14_000)], 12_000),
         ([part("1", 8_000, 12_000), part("2", 8_000, back=True), part("3", 8_000, 12_000)], 8_000),
-        ([part("1", 20_000), part("2", 20_000), part("3", 20_000, back=True)], 0),
+        ([part("1", 20_000), part("1", 20_000), part("3", 20_000, back=True)], 0),
         ([part("1", 8_000, back=True), part("2", 8_000)], 0),
     ],
 )

@@ -87,6 +87,16 @@ def with_header(document: str, name: str, more: str = ""):
     )
 
 
+def with_party(field: str):
+    return ":22F::SETR//TRAD", f":22F::SETR//TRAD\n:16R:SETPRTY\n:{field}\n:16S:SETPRTY"
+
+
+def with_chain(side: str, place: str, agent: str):
+    named = agent if agent.startswith("<") else f"<AnyBIC>{agent}</AnyBIC>"
+    chain = f"<Dpstry><Id><AnyBIC>{place}</AnyBIC></Id></Dpstry><Pty1><Id>{named}</Id></Pty1>"
+    return "<SttldAmt>", f"<{side}SttlmPties>{chain}</{side}SttlmPties><SttldAmt>"
+
+
 def after(*texts: str, sent: SettlementInstruction = SENT, is_taken_back: bool = False):
     """The instruction's progress after these messages."""
     parser, answers = Parser(Directory(network())), []
@@ -100,7 +110,8 @@ def after(*texts: str, sent: SettlementInstruction = SENT, is_taken_back: bool =
 
 ACK, NAK = receipt("{451:0}"), receipt("{451:1}{405:T27}")
 OWN_CODE = "<Id>XY12</Id><Issr>CUST</Issr>"
-REJECTED = status("IPRC//REJT")
+REJECTED, CANCELLED, MATCHED = status("IPRC//REJT"), status("IPRC//CAND"), status("MTCH//MACH")
+NO_REASON = "<NoSpcfdRsn>NORE</NoSpcfdRsn>"
 HALF = edited(MT, "UNIT/500,", "UNIT/250,", "115517,21", "57758,61")
 HALF_ISO = edited(
     ISO, "<Unit>500", "<Unit>250", "115517.21", "57758.60",
@@ -127,7 +138,16 @@ REVERSAL_ISO = edited(
         ([REJECTED, status("SETT//PEND")], "pending"),
         ([REJECTED, status("IPRC//PACK"), status("IPRC//REJT", function="INST/DUPL")], "accepted"),
         ([status("MTCH//MACH"), status("IPRC//PACK")], "matched"),
-        ([status("IPRC//CAND"), status("MTCH//MACH")], "cancelled"),
+        ([CANCELLED, MATCHED], "matched"),
+        ([CANCELLED, status("IPRC//PACK")], "accepted"),
+        ([CANCELLED, MATCHED, CANCELLED], "cancelled"),
+        ([HALF, CANCELLED, MATCHED], "partly_settled"),
+        ([MATCHED, CANCELLED, status("MTCH//MACH", function="INST/DUPL")], "cancelled"),
+        ([advice(f"<PrcgSts><Canc>{NO_REASON}</Canc></PrcgSts><MtchgSts><Mtchd/></MtchgSts>")], "cancelled"),
+        ([edited(MT, "DAKVDEFF", "DAKVDEFFXXX", *with_party("95P::DEAG//AGNTDEFFXXX"))], "settled"),
+        ([edited(MT, *with_party("95P::REAG//SUBCDEFF"))], "settled"),  # the custodian's own sub-custodian
+        ([edited(ISO, *with_chain("Dlvrg", "DAKVDEFFXXX", "AGNTDEFF"))], "settled"),
+        ([edited(ISO, *with_chain("Rcvg", "CEDELULL", "SUBCDEFF"))], "settled"),
         ([MT, status("SETT//PENF"), REJECTED], "settled"),
         ([edited(MT, "ESET//20261222", "ESET//20261223")], "settled"),
         ([edited(MT, ":23G:NEWM", ":23G:NEWM\n:22H::PREC//PRCA")], "pending"),
@@ -164,7 +184,14 @@ def test_the_state_after_some_messages(messages: list[str], state: str):
         ([REJECTED, status("CPRC//DEND", CANCEL)], "rejected"),
         ([status("IPRC//PACK"), status("CPRC//REJT", CANCEL, "NRGN")], "accepted"),
         ([status("IPRC//PACK"), receipt("{451:1}", CANCEL)], "accepted"),
+        ([receipt("{451:1}", CANCEL), receipt("{451:0}", CANCEL)], "cancellation_requested"),
+        ([receipt("{451:0}", CANCEL), receipt("{451:1}", CANCEL)], "cancellation_requested"),
         ([NAK], "cancelled"),
+        ([CANCELLED, MATCHED], "cancellation_requested"),
+        ([CANCELLED, MATCHED, status("CPRC//DEND", CANCEL, "DCAN")], "cancelled"),
+        ([status("CPRC//CAND", CANCEL), CANCELLED, MATCHED], "cancelled"),
+        ([status("CPRC//PACK", CANCEL), CANCELLED, MATCHED], "cancelled"),
+        ([status("CPRC//DEND", CANCEL), CANCELLED, MATCHED], "matched"),
         ([MT, status("CPRC//CAND", CANCEL), edited(MT, "NEWM", "RVSL")], "cancelled"),
     ],
 )
@@ -190,6 +217,10 @@ def test_only_a_dead_instruction_counts_as_cancelled(messages: list[str], state:
         (MT, ("ESET//20261222", "ESET//20261221"), {"settlement_date"}),
         (MT, ("SAFE//7001", "SAFE//7002"), {"account"}),
         (MT, ("CASH//C1", "CASH//C2"), {"cash_account"}),
+        (MT, ("DAKVDEFF", "MGTCBEBE"), {"place"}),
+        (MT, with_party("95P::DEAG//OTHRDEFF"), {"agent"}),
+        (MT, with_party("95P::DEAG//AGNTDEFF500"), {"agent"}),
+        (ISO, with_chain("Dlvrg", "MGTCBEBE", "OTHRDEFF"), {"place", "agent"}),
         (ISO, ("115517.21", "125517.21"), {"amount"}),
         (ISO, ("DE0007236101", "JP3633400001"), {"security"}),
         (ISO, ("RECE", "DELI"), {"direction"}),
@@ -228,6 +259,41 @@ def test_a_duplicate_counts_once(pair: tuple[str, str]):
     for messages in (pair, pair[::-1], pair[1:]):
         found = after(*messages)
         assert (found.state, found.settled, found.discrepancies) == ("partly_settled", 250, ())
+
+
+@pytest.mark.parametrize(("number", "fields"), [("7001", []), ("7002", ["agent"])])
+def test_the_buyers_agent_is_compared_by_its_number(number: str, fields: list[str]):
+    sale = replace(SENT, movement=Movement.DELIVER, other=SettlementSide(participant="7001"))
+    named = f"<PrtryId><Id>{number}</Id><Issr>DAKV</Issr></PrtryId>"
+    for text in (
+        edited(MT, "O545", "O547", *with_party(f"95R::REAG/DAKV/{number}")),
+        edited(ISO, "RECE", "DELI", "DBIT", "CRDT", *with_chain("Rcvg", "DAKVDEFF", named)),
+    ):
+        assert [one.field for one in after(text, sent=sale).discrepancies] == fields
+
+
+@pytest.mark.parametrize(
+    ("text", "quantity"),
+    [
+        (MT, 500),
+        (edited(MT, "UNIT/500,", "UNIT/300,", "115517,21", "69310,33"), 300),
+        (edited(MT, "UNIT/500,", "UNIT/300,\n:36B::RSTT//UNIT/200,", "115517,21", "69310,33"), 300),
+    ],
+    ids=["whole", "part", "part with the rest"],
+)
+def test_the_same_confirmation_under_a_new_reference_may_be_a_second_settlement(text: str, quantity: int):
+    second = edited(text, "SEME//C1", "SEME//C2")
+    copy = edited(text, "SEME//C1", "SEME//C3", "NEWM", "NEWM/COPY")
+    too_much = (("quantity", str(2 * quantity), "500"),)
+    for messages, discrepancies in (
+        ((text, second), too_much),
+        ((copy, text, second), too_much),
+        ((text, text, copy), ()),
+        ((copy, text, text), ()),
+        ((text, second, edited(second, "NEWM", "RVSL")), ()),
+    ):
+        found = after(*messages)
+        assert (found.settled, found.discrepancies) == (quantity, discrepancies)
 
 
 def test_the_face_amount_counts_and_not_the_amortised_value():

@@ -53,8 +53,9 @@ def scene(tmp_path: Path):
     return made
 
 
-async def approve(scene: Scene, account: str = "1234567"):
-    change = await proposed(scene.sp2, TANAKA, own={"agent": "CUSTJPJT", "account": account})
+async def approve(scene: Scene, cash_account: str | None = None, **keys: str):
+    own = {"agent": "CUSTJPJT", "account": "1234567", "cash_account": cash_account}
+    change = await proposed(scene.sp2, TANAKA, own=own, **keys)
     await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y")
     await scene.settled()
 
@@ -66,12 +67,12 @@ async def agree(scene: Scene, broker: bytes, own: str = ""):
     await scene.settled()
 
 
-def disputes(scene: Scene) -> list[tuple[str | None, str | None, str | None]]:
+def disputes(scene: Scene, acts: str = "they") -> list[tuple[str | None, str | None, str | None]]:
     """Return the field and both values of each row that Today lists under "would not settle"."""
     node = scene.sp2
     with closing(node.reading()) as connection, closing(TradeIndex(node.folder)) as index:
         found = today(View(node.settings, node.network, connection), index, INVESTOR, None, TRADE_DAY)
-    assert all("not instructed" in cause.title.en and cause.acts == "they" for cause in found.settlement)
+    assert all("not instructed" in cause.title.en and cause.acts == acts for cause in found.settlement)
     return sorted((row.field, row.yours, row.theirs) for cause in found.settlement for row in cause.rows)
 
 
@@ -123,6 +124,37 @@ async def test_a_firm_instructs_its_own_place_of_settlement(scene: Scene):
     async with running(scene):
         await agree(scene, of_broker(place="DAKVDEFF"), f"85=1|{party(2, 'CUSTJPJT', '1234567')}")
         assert told(scene.sp2, "custodian", WHERE) == ["CUSTJPJT", "1234567", "9000001", "JJSDJPJT"]
+
+
+@pytest.mark.parametrize("keys", [{}, {"market": "JP"}, {"market": "JJSDJPJT"}], ids=str)
+async def test_another_place_than_the_books_holds_the_instruction(scene: Scene, keys: dict[str, str]):
+    async with running(scene):
+        await scene.settled()
+        await approve(scene, **keys)
+        await agree(scene, of_broker(place="MGTCBEBE"))
+        assert told(scene.sp2, "custodian", WHERE) == []
+        assert disputes(scene, "both") == [("settlement_place", "JJSDJPJT", "MGTCBEBE")]
+        await scene.sp1.arrives("broker", of_broker(head="755=A2|71=1|795=A1|796=1"))
+        await scene.settled()
+        await scene.sp2.arrives("fix", affirmed("A2"))
+        await scene.settled()
+        assert told(scene.sp2, "custodian", WHERE) == ["CUSTJPJT", "1234567", "9000001", "JJSDJPJT"]
+
+
+@pytest.mark.parametrize(
+    ("agent", "account", "cash"),
+    [("CUSTJPJTXXX", "1234567", ["CASH-F1"]), ("CUSTJPJT", "7654321", []), ("OTHRJPJT", "1234567", [])],
+)
+async def test_the_books_cash_account_goes_with_its_agent_and_account(
+    scene: Scene, agent: str, account: str, cash: list[str]
+):
+    async with running(scene):
+        await scene.settled()
+        await approve(scene, "CASH-F1")
+        await agree(scene, of_broker(), f"85=1|{party(2, agent, account)}")
+        await scene.sp2.arrives("custodian", status(settled(scene.sp2)[0].reference, "IPRC//PACK"))
+        await scene.settled()
+        assert told(scene.sp2, "custodian", r"(?::23G:|:97A::CASH//)(\S+)") == ["NEWM", *cash]
 
 
 @pytest.mark.parametrize("own", ["", f"85=1|{party(2, 'CUSTJPJT', '1234567')}"])
