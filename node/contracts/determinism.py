@@ -17,7 +17,7 @@ from pathlib import Path
 
 from node.contracts.identity import PACKAGE, all_sources
 
-JUDGED = "9c5416bc6f9da3f6f63d920938259288e8e4ccdefcb3514669841d000928cf0f"
+JUDGED = "e399589d1c17338e208bf78355a83d4dc74a58b5e7d9cc0b2fd19c59538f4417"
 """The digest of the pure layer's sources that the tests have judged: it changes with each of them."""
 
 # All that the pure layer may import beside itself: no clock, chance, socket, thread, file or environment.
