@@ -9,7 +9,7 @@ from datetime import date
 from typing import NamedTuple
 
 from canonical.message import Role
-from canonical.result import OUTCOME, Difference, Result, TradeStatus, is_told_alone
+from canonical.result import OUTCOME, Difference, Result, TradeStatus, is_reply_only, is_told_alone
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing
 from canonical.settlement.would_fail import DISPUTED, Turn, knows_best
@@ -107,7 +107,7 @@ def _told_alone(view: View, trade: IndexedTrade) -> Iterator[tuple[str | None, D
     """The details that are unlike or missing, as both sides have heard of them with the trade's result."""
     for (outcome,) in each(view.connection, _AGREED, trade.id):
         result = OUTCOME.validate_json(outcome)
-        if isinstance(result, Result) and not result.requests:
+        if isinstance(result, Result) and not result.requests and not is_reply_only(result):
             yield from ((None, one) for one in result.block.differences if is_told_alone(one))
             for fund in result.funds:
                 yield from ((fund.account.code, one) for one in fund.differences if is_told_alone(one))
@@ -146,7 +146,7 @@ def _instructed(trade: IndexedTrade, one: Settling, reader: Role, name: str) -> 
                 yield Trouble(trade, one.account, field, acts, words.missing(field, acts, name))
         case Standing.REFUSED if one.state is not State.REFUSED_BY_NETWORK:
             yield Trouble(trade, one.account, None, Acts.YOU, words.refused(why))
-        case Standing.KEPT:
+        case Standing.KEPT if one.cancellation_nak is None or one.settled or one.discrepancies:
             is_agreed = trade.status is TradeStatus.MATCH_AGREED
             said = (
                 words.settled_before(name, is_agreed=is_agreed)

@@ -222,11 +222,11 @@ def settled_before(name: str, *, is_agreed: bool) -> Said:
 
 
 def settles_twice() -> Said:
-    """Of an instruction that took the place of one which settles after all."""
+    """Describe an instruction whose predecessor is live, or has settled, after all."""
     return Said(
         Words(
-            en="Your custodian settles an instruction that it had cancelled, and has another one, too.",
-            ja="カストディアンが取消済の指図を決済しており、同じ約定の新しい指図も受けています。",
+            en="A replaced instruction is live or has settled, and your custodian has another one, too.",
+            ja="差替前の指図が有効または決済済で、カストディアンは同じ約定の新しい指図も受けています。",
         ),
         Words(
             en="Speak with your custodian at once: it could settle twice.",

@@ -5,7 +5,12 @@ from typing import NamedTuple
 
 from canonical.message import Role
 from canonical.settlement.lifecycle import State
-from canonical.settlement.reason_words import CONFIRMED_FIELDS
+from canonical.settlement.reason_words import (
+    CONFIRMED_FIELDS,
+    cancellation_nak_in_words,
+    is_padded_account,
+    values_in_words,
+)
 from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import knows_best
 from node.overview.failing_words import Said, detail_names
@@ -23,12 +28,16 @@ class SettlementException(NamedTuple):
 
 
 def list_exceptions(fund: Settling, reader: Role, counterparty: str) -> Iterator[SettlementException]:
-    """Yield a fund's differing confirmations, its reversal, the network's refusal and this node's hold."""
+    """Yield a fund's differing confirmations, contradicting answers, the network's refusals and its hold."""
     yield from map(_differing, fund.discrepancies)
     if fund.state is State.REVERSED:
         yield SettlementException(None, Acts.YOU, _REVERSED)
     if fund.state is State.REFUSED_BY_NETWORK:
         yield SettlementException(None, Acts.YOU, _refused_by_network(*fund.why[0]))
+    if fund.cancellation_nak is not None:
+        yield SettlementException(None, Acts.YOU, _cancellation_undelivered(fund.cancellation_nak))
+    if fund.is_reinstated:
+        yield SettlementException(None, Acts.YOU, _REINSTATED)
     if fund.hold is None:
         return
     if fund.hold.reason is HoldReason.NO_CUSTODIAN:
@@ -64,19 +73,50 @@ _REVERSED = Said(
     ),
     Words(en="Ask your custodian when it will settle.", ja="決済予定をカストディアンに確認してください。"),
 )
+_REINSTATED = Said(
+    Words(
+        en="Your custodian has reported the instruction as cancelled, and then as live.",
+        ja="カストディアンから指図の取消通知があり、その後に有効であるとの通知がありました。",
+    ),
+    Words(
+        en="Ask your custodian which is right. It counts as live until the custodian says otherwise.",
+        ja="どちらが正しいかカストディアンに確認してください。別の通知があるまで有効として扱います。",
+    ),
+)
+_REVERSE_IT = Words(
+    en="Have your custodian reverse the confirmation and correct it. Until then it does not count.",
+    ja="カストディアンに決済通知の取消と訂正を依頼してください。それまで決済済とは扱いません。",
+)
+_RESPELL_IT = Words(
+    en=f"{_REVERSE_IT.en} If it is the same account, write it as your custodian does in your messages and"
+    " standing details from now on.",
+    ja=f"{_REVERSE_IT.ja}同じ口座であれば、今後は電文と決済先の登録をカストディアンの表記に合わせてください。",
+)
 
 
 def _differing(one: Discrepancy) -> SettlementException:
     english, japanese = CONFIRMED_FIELDS.get(one.field, (one.field, one.field))
+    values, values_ja = values_in_words(*one)
     title = Words(
-        en=f"Your custodian confirms another {english}: {one.confirmed}, instructed {one.instructed}.",
-        ja=f"決済通知の{japanese}が指図と違います: 通知は{one.confirmed}、指図は{one.instructed}です。",
+        en=f"Your custodian confirms another {english}: {values}.",
+        ja=f"決済通知の{japanese}が指図と違います: {values_ja}です。",
     )
-    step = Words(
-        en="Have your custodian reverse the confirmation and correct it. Until then it does not count.",
-        ja="カストディアンに決済通知の取消と訂正を依頼してください。それまで決済済とは扱いません。",
-    )
+    step = _RESPELL_IT if is_padded_account(*one) else _REVERSE_IT
     return SettlementException(None, Acts.YOU, Said(title, step))
+
+
+def _cancellation_undelivered(nak: str) -> Said:
+    english, japanese = cancellation_nak_in_words(nak)
+    return Said(
+        Words(
+            en=f"Your custodian still has the earlier instruction: {english}.",
+            ja=f"カストディアンに以前の指図が残っています: {japanese}。",
+        ),
+        Words(
+            en="Have your service provider send the cancellation again, or cancel by telephone and tell it.",
+            ja="サービスプロバイダーに取消の再送を依頼するか、電話で取り消してその旨を連絡してください。",
+        ),
+    )
 
 
 def _refused_by_network(english: str, japanese: str) -> Said:

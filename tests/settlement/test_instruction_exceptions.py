@@ -15,13 +15,14 @@ from test_funds_of_custodians import settled, told, with_custodians
 from test_instructing import status
 from test_lifecycle import receipt
 from test_native_consent import amended
-from test_settled_parts import F1, consented, to_do
+from test_settled_parts import F1, TWO_INSTRUCTIONS, consented, to_do
 from test_settled_parts import scene as scene  # noqa: PLC0414 - a fixture
 from test_settling_view import cash, confirmation, with_custodian
 from test_standing_details_book import WITH_BACKUP
 from test_telling import day_of, viewed
 
 from canonical.encoding import canonical_bytes
+from canonical.settlement.reason_words import discrepancy_in_words, in_words
 from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import SettlementSide
 from node.inspection.trade_trace import trace
@@ -87,7 +88,59 @@ async def test_a_replaced_instruction_that_comes_alive_is_cancelled(scene: Scene
     assert (told(scene.sp2, "custodian")[2:], to_do(scene)) == (["NEWM"], [])
     await answered(scene, status(reference, "IPRC//PACK"))
     assert told(scene.sp2, "custodian", r":20C::PREV//(\S+)") == [reference]
-    assert "has another one, too" in to_do(scene)[0]
+    assert to_do(scene) == [TWO_INSTRUCTIONS]
+
+
+async def test_an_instruction_that_is_live_after_the_custodian_cancelled_it_is_cancelled_first(scene: Scene):
+    [(reference, _)] = scene.sp2.rows(F1)
+    await answered(scene, status(reference, "IPRC//CAND"), status(reference, "MTCH//MACH"))
+    assert to_do(scene) == ["Your custodian has reported the instruction as cancelled, and then as live."]
+    await consented(scene, amended("B-2", "B-1"), "B-2")
+    assert told(scene.sp2, "custodian")[2:] == ["CANC"]
+    cancellation = told(scene.sp2, "custodian", SEME)[-1]
+    await answered(scene, status(cancellation, "CPRC//CAND"), status(reference, "SETT//PEND"))  # overtaken
+    assert (told(scene.sp2, "custodian")[2:], to_do(scene)) == (["CANC", "NEWM"], [])
+
+
+async def test_a_cancellation_that_the_network_refuses_is_not_blamed_on_the_custodian(scene: Scene):
+    await consented(scene, amended("B-2", "B-1"), "B-2")
+    cancellation = told(scene.sp2, "custodian", SEME)[-1]
+    await answered(scene, receipt("{451:1}{405:T13}", cancellation).encode())
+    assert to_do(scene) == [
+        "Your custodian still has the earlier instruction: SWIFT has refused the cancellation (NAK T13)."
+    ]
+    assert settled(scene.sp2)[0].why == (
+        ("SWIFT has refused the cancellation (NAK T13)", "SWIFTが取消依頼を拒否しました(NAK T13)"),
+    )
+    await answered(scene, receipt("{451:0}", cancellation).encode())  # it is sent again
+    [fund, _] = settled(scene.sp2)
+    assert (to_do(scene), fund.state, fund.why) == ([], "cancellation_requested", ())
+
+
+async def test_an_account_with_leading_zeros_is_told_from_another_account(scene: Scene):
+    [(reference, _)] = scene.sp2.rows(F1)
+    await answered(scene, confirmation(reference, 20_000, 56_972_601, account="000F1"))
+    [cause] = day_of(scene.sp2, INVESTOR).settlement
+    assert cause.title.en.endswith("000F1, instructed F1 (they differ only in leading zeros).")
+    assert "先頭のゼロ" in cause.title.ja
+    assert "write it as your custodian does in your messages and standing details" in cause.step.en
+    assert settled(scene.sp2)[0].settled == 0
+
+
+@pytest.mark.parametrize(
+    ("found", "words"),
+    [
+        (in_words("CANS", ""), ("the settlement system has cancelled it", "決済システムが取り消しました")),
+        (in_words("CONF", ""), ("waits for the counterparty", "相手方の確認")),
+        (in_words("WXYZ", ""), ("reason code WXYZ", "理由コード: WXYZ")),
+        (discrepancy_in_words("quantity_type", "face_amount", "units"), ("face amount, instr", "通知は額面")),
+        (discrepancy_in_words("direction", "deliver", "receive"), ("deliver, instructed", "指図は受け")),
+        (discrepancy_in_words("account", "free", "1"), ("free, instructed 1", "通知はfree")),
+    ],
+)
+def test_codes_are_shown_in_words(found: tuple[str, str], words: tuple[str, str]):
+    assert words[0] in found[0]
+    assert words[1] in found[1]
 
 
 async def test_a_confirmation_of_another_amount_is_an_exception(scene: Scene):

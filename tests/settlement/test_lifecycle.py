@@ -196,7 +196,8 @@ def test_the_state_after_some_messages(messages: list[str], state: str):
     ],
 )
 def test_only_a_dead_instruction_counts_as_cancelled(messages: list[str], state: str):
-    assert after(*messages, is_taken_back=True).state == state
+    found = after(*messages, is_taken_back=True)
+    assert (found.state, found.unknown_codes) == (state, ())
 
 
 @pytest.mark.parametrize(

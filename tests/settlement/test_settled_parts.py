@@ -23,6 +23,7 @@ from node.setup.cards import SetupError
 from node.trade_index.index import TradeIndex
 
 F1 = "SELECT reference, standing FROM instruction WHERE account LIKE '%F1'"
+TWO_INSTRUCTIONS = "A replaced instruction is live or has settled, and your custodian has another one, too."
 
 
 @pytest_asyncio.fixture
@@ -78,8 +79,7 @@ async def test_people_hear_that_a_cancelled_instruction_settles_after_all(scene:
     assert to_do(scene) == []
     await scene.sp2.arrives("custodian", confirmation(reference, 20_000, 56_972_601))
     await scene.settled()
-    said = "Your custodian settles an instruction that it had cancelled, and has another one, too."
-    assert to_do(scene) == [said]
+    assert to_do(scene) == [TWO_INSTRUCTIONS]
 
 
 async def test_people_hear_that_a_trade_was_changed_after_it_had_settled(scene: Scene):
