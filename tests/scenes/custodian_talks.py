@@ -138,6 +138,7 @@ def is_open(port: int) -> bool:
 async def played(paths: Collection[Path], folder: Path, *, aloud: bool = False) -> dict[str, list[str]]:
     """Play conversations with a node in `folder`; what does not hold, by conversation."""
     talks = [Talk(path, number) for number, path in enumerate(paths, start=1)]
+    talks.sort(key=lambda talk: any(line.startswith("# book ") for line in talk.lines()))  # a book stays
     stage = Stage(folder, trial_with(folder, {name for talk in talks for name in talk.clients()}, FOLDER))
     person = folder / "people" / "trial.toml"
     person.write_text(person.read_text("utf-8").replace('"act"', '"act", "approve"'), "utf-8")
