@@ -17,6 +17,8 @@ class Column:
 
     values: in each record, empty texts too. group: the list of a message in whose entries it stands.
     codes: what the client's own list of fields says of its codes: {"1": "新規"}.
+    second_name: its text in a second header row. number_formats: of its cells in a workbook.
+    doubt: why its figures may have another decimal mark than the layout says, and what to do.
     """
 
     place: str
@@ -24,6 +26,9 @@ class Column:
     values: tuple[str, ...]
     group: str = ""
     codes: Mapping[str, str] = field(default_factory=dict)
+    second_name: str = ""
+    number_formats: tuple[str, ...] = ()
+    doubt: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,13 +37,15 @@ class Sketch:
 
     layout: its settings, without `name`; an empty `required` is still to be filled. remarks: what to look at,
     by the setting. columns: all that can be read with it. groups: records may be joined to messages with
-    `group_by`.
+    `group_by`. notes: text that is in no column, such as titles. doubts: what the layout cannot read.
     """
 
     layout: dict[str, Any]
     columns: tuple[Column, ...]
     remarks: Mapping[str, str] = field(default_factory=dict)
     groups: bool = False
+    notes: tuple[str, ...] = ()
+    doubts: tuple[str, ...] = ()
 
 
 Described = Sequence[Mapping[str, str]]

@@ -24,10 +24,11 @@ STATUS, FINALITY = "status", "finality"  # of an answer: its status, and whether
 
 
 def mistakes(mapping: MappingFile) -> Iterator[Mistake]:
-    """What is wrong with the canonical side of `mapping`.
+    """What is wrong with the canonical side of `mapping`, and what a draft leaves undecided.
 
     A mapping that reads fills the messages that it says; what it writes is one of these, or an answer.
     """
+    yield from (Mistake(f"undecided: {entry}", key="undecided") for entry in mapping.undecided)
     said: list[Any] = [CLASSES[says.kind] for says in mapping.says]
     if mapping.custodian:
         said = [AnswerSaid]

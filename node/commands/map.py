@@ -80,7 +80,8 @@ def new(
     """Start a mapping from a sample: its layout, and what each field probably means.
 
     Each guess has its reason in a remark, and CHECK where it may be wrong. Where the canonical layout needs a
-    field that the sample does not seem to have, the mapping says FILL IN.
+    field that the sample does not seem to have, the mapping says FILL IN. What the sample states and the
+    mapping may read wrongly is listed under `undecided`; the mapping cannot be used until that is settled.
     """
     name = message_name(output or sample)
     found = started(client_bytes(sample), name, role, fields.read_bytes() if fields else None)

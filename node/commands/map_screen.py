@@ -83,6 +83,13 @@ def print_started(
         console.print("\nCheck what the sample does not tell for sure:", style="yellow")
     for guess in found.unsure:
         console.print(f"  {guess.at} is taken for {guess.to}: {guess.why}", soft_wrap=True, markup=False)
+    if found.unused:
+        console.print(
+            "\nConfirm that these fields say nothing of the trade: no rule reads them", style="yellow"
+        )
+        console.print(f"  {', '.join(found.unused)}", soft_wrap=True, markup=False)
+    if found.undecided:
+        console.print("\nSettle each entry of `undecided` in the mapping, and delete it.", style="yellow")
     console.print(f"\nNext: yakujo map try {sample} --mapping {files[0]}", soft_wrap=True)
 
 

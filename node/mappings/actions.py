@@ -78,7 +78,7 @@ def codes_of_sides(column: Column | None) -> dict[str, str]:
     told = {code: "buy" if word in BUY else "sell" for code, word in said.items() if word in (*BUY, *SELL)}
     if len(set(told.values())) > 1:
         return told
-    if set(seen) & {"1", "2", "3"}:
+    if set(seen) & {"1", "2", "3"} and not any(value.upper() in (*BUY, *SELL) for value in seen):
         return _EXCHANGE if "3" in seen else _FIX
     found: dict[str, str] = {}
     for value in seen or ("B",):

@@ -2,17 +2,26 @@
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
 from adapters.layout import Column, Sketch
-from adapters.mapping.typed import FirstInDates, is_in_order
+from adapters.mapping.typed import is_in_order
 from canonical.message import Kind, Role
+from canonical.problems import shortened
 from node.base.printed import PrintedModel
 from node.mappings.actions import actions_in, codes_of_sides
 from node.mappings.check import FILL_IN, ROWS, SIDE_OF_QUANTITY, SUM
-from node.mappings.draft_text import DraftGroup, DraftRule, group_lines, layout_lines, rule_lines, toml
+from node.mappings.draft_text import (
+    DraftGroup,
+    DraftRule,
+    group_lines,
+    layout_lines,
+    rule_lines,
+    toml,
+    undecided_lines,
+)
 from node.mappings.meanings import (
     ACTION,
     COUNTERPARTY,
@@ -27,20 +36,23 @@ from node.mappings.meanings import (
     is_isin,
     is_japan_code,
     is_lei,
+    mostly,
 )
 from node.mappings.merged import ACCOUNT, completed
 from node.mappings.prices import converter_of_prices
+from node.mappings.review import DATES, ORDERS, DraftReading, choose_currency, find_statements, list_undecided
 from node.mappings.signs import SIDE, signs_in
 
 _FIGURES = (FUND + "commission", FUND + "consumption_tax", FUND + "net")
 _QUANTITY, _PRICE = "block/quantity", "block/price"
 _TRADED = (SECURITY, "terms/instrument/isin", SIDE, "terms/trade_date", _PRICE, "broker", "investor")
 _BROKERS_CODE = 5  # digits of the codes that the exchanges give their members
+_USUAL_MIN = 2  # values of one kind, beside which another is odd
+_NOTES_MAX = 20  # lines outside the table that a draft shows
 _TIME = "date_of_time"
 _ISO_TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d[\d:.]*(?:Z|[+-]\d\d:?\d\d)?")
 _OTHER_DAY = re.compile(r"T(?!00:00(?::00(?:\.0+)?)?(?:Z|[+-])).*(?:Z|[+-]\d\d:?\d\d)$")
 """A time with its offset, which may be of another day here; midnight stands for the day alone."""
-_ORDERS: tuple[FirstInDates, ...] = ("day", "month")
 
 _JOINED = {
     "continued_by": "the first row of a trade may say what holds for all of it",
@@ -94,6 +106,8 @@ class MappingDraft:
         self._actions = actions_in(self._of(ACTION))
         self._used: set[str] = set()
         self._required: list[str] = []
+        self.unused: list[Column] = []
+        self.undecided: list[str] = []
         self.unsure: dict[str, Unsure] = {}  # by the field; known once the text is written
 
     def text(self) -> str:
@@ -106,12 +120,14 @@ class MappingDraft:
         ]
         groups = list(self._groups())
         kinds = list(self._says())
+        reading = self._review()
         lines = [f"format = {toml(self._form)}", f"message = {toml(self._message)}"]
         for name in ("answer", "refusal"):
             if said := getattr(self._answers, name):
                 lines.append(f"{name} = {toml(said)}")
         lines += [
-            self._currency(),
+            self._currency(reading),
+            *undecided_lines(self.undecided),
             "",
             *layout_lines(self._layout(), {**_JOINED, **self._sketch.remarks}),
             "",
@@ -195,12 +211,25 @@ class MappingDraft:
                 found["told_by_sign"] = self._signs.quantity.place
         return found
 
-    def _currency(self) -> str:
-        column = self._of(CURRENCY)
-        if column is None:
-            return 'currency = { default = "JPY" } # no field has it'
-        self._used.add(column.place)
-        return f'currency = {{ at = {toml(column.place)}, default = "JPY" }}'
+    def _review(self) -> DraftReading:
+        """Describe what the written rules read, and note what is unused or undecided."""
+        if currency := self._of(CURRENCY):
+            self._used.add(currency.place)
+        self.unused = [c for c in self._sketch.columns if c.place not in self._used and any(c.values)]
+        read = {to: guess for to, guess in self._found.items() if guess.column.place in self._used}
+        dates = [self._of(to) for to in DATES]
+        reading = DraftReading(
+            self._sketch, read, self.unused, self._actions.cancel, bool(_date_order(dates))
+        )
+        self.undecided = list_undecided(reading)
+        return reading
+
+    def _currency(self, reading: DraftReading) -> str:
+        column, stated = self._of(CURRENCY), choose_currency(list(find_statements(reading)))
+        setting = {"at": column.place} if column else {}
+        setting["default"] = stated.hints.currency if stated else "JPY"
+        remark = f" # as {stated.where} says" if stated else "" if column else " # no field has it"
+        return f"currency = {toml(setting)}{remark}"
 
     def _says(self) -> Iterator[str]:
         """The kinds of message, by the field that says what a record does."""
@@ -258,9 +287,8 @@ class MappingDraft:
             yield self._guessed(SIDE, codes=codes_of_sides(self._of(SIDE)), required=True)
         yield from self._side_by_sign()
         yield from self._security()
-        days = ("terms/trade_date", "terms/settlement_date")
-        for to in days:
-            convert = _date(self._of(to), [self._of(each) for each in days])
+        for to in DATES:
+            convert = _date(self._of(to), [self._of(each) for each in DATES])
             rule = self._guessed(to, convert=convert, required=True)
             if convert == _TIME:  # whose day is that of the market
                 rule = replace(rule, settings={**rule.settings, "at": [rule.settings["at"], "@zone"]})
@@ -312,14 +340,11 @@ class MappingDraft:
 
     def _party(self, role: str) -> DraftRule:
         column = self._of(role)
-        values = [value for value in column.values if value] if column else []
-        if values and all(map(is_lei, values)):
+        if _holds(column, is_lei):
             return self._guessed(role, f"{role}/lei")
-        if values and all(map(is_bic, values)):
+        if _holds(column, is_bic):
             return self._guessed(role, f"{role}/bic")
-        is_member = bool(values) and all(
-            value.isdecimal() and len(value) == _BROKERS_CODE for value in values
-        )
+        is_member = _holds(column, lambda value: value.isdecimal() and len(value) == _BROKERS_CODE)
         issuer = "TSE" if is_member else "CLIENT"  # as the master data has the codes
         return self._guessed(role, f"{role}/local", convert="local_code", issuer=issuer, required=True)
 
@@ -329,10 +354,9 @@ class MappingDraft:
             yield self._guessed("terms/instrument/isin")
         if code is None and isin:
             return
-        values = [value for value in code.values if value] if code else []
-        if values and all(map(is_isin, values)):
+        if _holds(code, is_isin):
             yield self._guessed(SECURITY, "terms/instrument/isin", required=True)
-        elif isin or (values and all(map(is_japan_code, values))):
+        elif isin or _holds(code, is_japan_code):
             yield self._guessed(SECURITY, "terms/instrument/japan_code", convert="security_code")
         else:
             yield self._guessed(SECURITY, convert="security", required=True)
@@ -373,15 +397,16 @@ class MappingDraft:
         return DraftGroup("@", to.removeprefix(FUND), rule.remark, [rule], {str(rule.settings["at"]): ["*"]})
 
     def _unknown(self) -> Iterator[str]:
-        """The columns that no rule names."""
-        free = [c for c in self._sketch.columns if c.place not in self._used and any(c.values)]
-        if free:
+        """The columns that no rule names, and the text around the table."""
+        if self.unused:
             yield from (
                 "",
                 "# No rule uses these fields. Write one for each that says something of the trade:",
             )
-        for column in free:
-            yield f"# {toml(column.place)}: {examples(column.values)}"
+        yield from (f"# {toml(column.place)}: {examples(column.values)}" for column in self.unused)
+        if notes := list(dict.fromkeys(self._sketch.notes))[:_NOTES_MAX]:
+            yield from ("", "# No rule can read this text, which stands outside the columns:")
+        yield from (f"# {toml(shortened(note))}" for note in notes)
 
 
 def _guesses(columns: Sequence[Column]) -> dict[str, Guess]:
@@ -399,6 +424,11 @@ def _guesses(columns: Sequence[Column]) -> dict[str, Guess]:
     return {**above, **own}
 
 
+def _holds(column: Column | None, fits: Callable[[str], bool]) -> bool:
+    """Return whether a column has values of one kind, but for a few odd ones."""
+    return column is not None and any(map(fits, column.values)) and mostly(column, fits, _USUAL_MIN)
+
+
 def _first(at: Any) -> Any:
     return at[0] if isinstance(at, list) else at
 
@@ -410,8 +440,13 @@ def _date(column: Column | None, every: Sequence[Column | None]) -> str:
         return _TIME
     if values and all(value.isdecimal() for value in values):
         return "date_basic"
-    told = [value for each in every if each for value in each.values if value]
-    orders: list[FirstInDates] = [
-        first for first in _ORDERS if all(is_in_order(value, first) for value in told)
-    ]
-    return f"date_{orders[0]}_first" if len(orders) == 1 else "date_slash"
+    order = _date_order(every)
+    return f"date_{order}_first" if order else "date_slash"
+
+
+def _date_order(columns: Sequence[Column | None]) -> str:
+    """Return "day" or "month" if only that can stand first in the columns' dates; else an empty text."""
+    values = {value for column in columns if column for value in column.values if value}
+    possible = [{first for first in ORDERS if is_in_order(value, first)} for value in values]
+    orders = set(ORDERS).intersection(*filter(None, possible))
+    return orders.pop() if len(orders) == 1 else ""

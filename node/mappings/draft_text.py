@@ -28,6 +28,14 @@ class DraftGroup:
     groups: Sequence["DraftGroup"] = ()
 
 
+def undecided_lines(entries: Sequence[str]) -> Iterator[str]:
+    """Write the setting that keeps a draft from being used until a person has settled its entries."""
+    if entries:
+        yield "undecided = [ # settle each entry, then delete it: until then the mapping cannot be used"
+        yield from (f"    {toml(entry)}," for entry in entries)
+        yield "]"
+
+
 def layout_lines(layout: Mapping[str, Any], remarks: Mapping[str, str]) -> Iterator[str]:
     """[layout] and the tables in it."""
     tables = {name: value for name, value in layout.items() if _is_tables(value)}

@@ -66,7 +66,7 @@ _CURRENCY_WORDS: Final = {  # of two that begin at one place, the first counts
     "INR": "₹",
     DOLLAR: rf"\$|{_katakana('ドル')}|{_words('dollars?')}",
 }
-_DOLLARS: Final = frozenset(("USD", "HKD", "AUD", "CAD", "SGD", "NZD", "TWD"))
+DOLLARS: Final = frozenset(("USD", "HKD", "AUD", "CAD", "SGD", "NZD", "TWD"))
 _ALSO_WORDS: Final = frozenset(
     re.findall(
         r"\w+",
@@ -218,7 +218,7 @@ def _find_currency(text: str) -> str:
     for match in _CURRENCY.finditer(text):
         group = (match.lastindex or 0) - 1
         found.add(_NAMED_CURRENCIES[group] if group < len(_NAMED_CURRENCIES) else match[0].upper())
-    if found & _DOLLARS:
+    if found & DOLLARS:
         found.discard(DOLLAR)
     if PENCE in found:
         found.discard("GBP")

@@ -29,6 +29,7 @@ class Started(PrintedModel):
     """A first mapping. file: its text. beside: other files that it needs in its folder, by name.
 
     fitting: shipped mappings that read the sample as it is. unsure: guesses that a person has to check.
+    unused: non-empty fields that no rule reads. undecided: what must be settled before the mapping is used.
     """
 
     format: str
@@ -37,6 +38,8 @@ class Started(PrintedModel):
     file: str
     beside: dict[str, str]
     unsure: tuple[Unsure, ...] = ()
+    unused: tuple[str, ...] = ()
+    undecided: tuple[str, ...] = ()
 
 
 def started(raw: bytes, name: str, role: Role | None, fields: bytes | None = None) -> Started:
@@ -58,8 +61,16 @@ def started(raw: bytes, name: str, role: Role | None, fields: bytes | None = Non
     }
     names = tuple(one.name for one in known.values() if not faults(one.decode(raw)))
     text = draft.text()
-    unsure = tuple(draft.unsure.values())
-    return Started(format=form, message=name, fitting=names, file=text, beside=stubs, unsure=unsure)
+    return Started(
+        format=form,
+        message=name,
+        fitting=() if draft.undecided else names,
+        file=text,
+        beside=stubs,
+        unsure=tuple(draft.unsure.values()),
+        unused=tuple(column.place for column in draft.unused),
+        undecided=tuple(draft.undecided),
+    )
 
 
 def message_name(path: Path) -> str:

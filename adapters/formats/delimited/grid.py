@@ -37,7 +37,7 @@ from adapters.formats.delimited.workbook import (
 from adapters.formats.delimited.workbook_file import Sheet, WorkbookFile
 from canonical.problems import Rule
 
-__all__ = ["Grid", "GridCell", "GridRow", "read_grid"]
+__all__ = ["Grid", "GridCell", "GridRow", "read_grid", "read_sheet"]
 
 _RAW_COLUMNS_MAX: Final = 1_000  # with empty ones
 _TRADE_COLUMNS: Final = ("date", "side", "security", "fund", "quantity", "price")
@@ -68,8 +68,7 @@ def read_grid(raw: bytes, *, bytes_max: int, rows_max: int) -> Grid:
     """
     limits = DelimitedLimits(bytes_max=bytes_max, rows_max=rows_max, columns_max=_RAW_COLUMNS_MAX)
     layout = DelimitedLayout(name="grid", columns=_TRADE_COLUMNS, required=_TRADE_COLUMNS, limits=limits)
-    grid = _read_workbook(raw, layout) if is_workbook(raw) else _read_text(raw, layout)
-    return replace(grid, rows=_pad(grid.rows))
+    return _read_workbook(raw, layout) if is_workbook(raw) else _read_text(raw, layout)
 
 
 def _read_text(raw: bytes, layout: DelimitedLayout) -> Grid:
@@ -87,7 +86,7 @@ def _read_text(raw: bytes, layout: DelimitedLayout) -> Grid:
             raise FileRefusedError(too_large(f"more than {layout.limits.rows_max:,} rows", SPLIT))
         cells = tuple(GridCell(said) if said else EMPTY for said in map(said_in, row.cells))
         rows.append(GridRow(row.line, cells))
-    return Grid(tuple(rows), delimiter=delimiter)
+    return Grid(_pad(rows), delimiter=delimiter)
 
 
 def _decode(raw: bytes) -> str:
@@ -120,8 +119,6 @@ class _SheetPreview:
 
 
 def _read_workbook(raw: bytes, layout: DelimitedLayout) -> Grid:
-    from adapters.formats.delimited.workbook_grid import GridSheetReader  # noqa: PLC0415 - slow to import
-
     with open_workbook(raw, layout.limits.bytes_max) as book:
         previews = [_preview(book, sheet, layout) for sheet in book.sheets]
         visible = [one for one in previews if one.cells and not one.sheet.is_hidden]
@@ -133,12 +130,19 @@ def _read_workbook(raw: bytes, layout: DelimitedLayout) -> Grid:
         if not visible:
             return Grid(())
         chosen = max(visible, key=lambda one: (one.has_trades, one.names, one.cells))
-        reader = GridSheetReader(book, chosen.sheet, layout, CELLS_MAX)
-        for piece in book.pieces(chosen.sheet.part):
-            reader.take(piece)
-        reader.finish()
         others = tuple(one.sheet.name for one in visible if one is not chosen)
-        return Grid(tuple(reader.build_rows()), sheet=chosen.sheet.name, other_sheets=others)
+        return Grid(read_sheet(book, chosen.sheet, layout), sheet=chosen.sheet.name, other_sheets=others)
+
+
+def read_sheet(book: WorkbookFile, sheet: Sheet, layout: DelimitedLayout) -> tuple[GridRow, ...]:
+    """Return the rows of one sheet, all of one width, within the layout's limits. Raises FileRefusedError."""
+    from adapters.formats.delimited.workbook_grid import GridSheetReader  # noqa: PLC0415 - slow to import
+
+    reader = GridSheetReader(book, sheet, layout, CELLS_MAX)
+    for piece in book.pieces(sheet.part):
+        reader.take(piece)
+    reader.finish()
+    return _pad(reader.build_rows())
 
 
 def _preview(book: WorkbookFile, sheet: Sheet, layout: DelimitedLayout) -> _SheetPreview:

@@ -16,7 +16,14 @@ from adapters.formats.delimited.recognition import (
     plain_columns,
     plain_name,
 )
-from adapters.formats.delimited.rows import ILLEGIBLE, WHOLE_FILE, DelimitedRow, FileRefusedError, legible
+from adapters.formats.delimited.rows import (
+    ILLEGIBLE,
+    WHOLE_FILE,
+    DelimitedRow,
+    FileRefusedError,
+    SheetRow,
+    legible,
+)
 from adapters.formats.delimited.rows_above import RowsAbove
 from adapters.formats.delimited.rows_of_no_trade import Claims, check_above, says_nothing
 from canonical.problems import Problem, Rule, shortened
@@ -121,9 +128,14 @@ def no_rows() -> Problem:
 
 
 def place_of_header(rows: Sequence[DelimitedRow], layout: DelimitedLayout) -> int:
-    """The row that names the most columns; the first where none does."""
-    if rows[0].problem is None and len(known_names(rows[0].cells, layout)) >= max(len(layout.must_have), 1):
-        return 0
+    """The row that names the most columns; the first where none does.
+
+    In a workbook's header of two rows, merged cells give the lower one the names of the upper one too.
+    """
+    first = known_names(rows[0].cells, layout)
+    if rows[0].problem is None and len(first) >= max(len(layout.must_have), 1):
+        has_second = len(rows) > 1 and isinstance(rows[1], SheetRow)
+        return 1 if has_second and known_names(rows[1].cells, layout) > first else 0
     named = [0 if row.problem else len(known_names(row.cells, layout)) for row in rows[:HEADER_ROWS_MAX]]
     return named.index(max(named))
 

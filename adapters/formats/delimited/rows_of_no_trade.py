@@ -39,6 +39,7 @@ _BRACKETED: Final = re.compile(r"[\[(]\D*[)\]]")
 _SCALED: Final = re.compile(
     r"[\[(]?(?:単位:?)?(?:(?:千|万|百万|億)(?:円|株|口)|(?:yen|jpy|in)?(?:thousand|million)s?(?:of)?(?:yen|jpy)?)[\])]?"
 )
+_SCALED_AMONG_UNITS: Final = re.compile(r"単位[:は](?:[^()]{0,20}[、,・/])?(?:[百千万億]+)(?:円|株|口)")
 _COUNT: Final = re.compile(
     r"(?:総|全|合計|データ|明細)?(?:件数|行数|レコード数)|(?:number ?of ?)?(?:rows?|records?|count)"
     r"|eof|end|trailer"
@@ -106,7 +107,7 @@ def is_of_numbers(cells: list[str]) -> bool:
 def refuse_scaled(row: DelimitedRow) -> None:
     """Raise FileRefusedError where a line above or below the header says that figures are in thousands."""
     for cell in row.cells:
-        if _SCALED.fullmatch(plain_name(cell)):
+        if _SCALED.fullmatch(name := plain_name(cell)) or _SCALED_AMONG_UNITS.search(name):
             text = "The file gives figures in thousands or more, which rounds them: write all their digits."
             value = shortened(cell.strip())
             problem = build_problem(

@@ -1,19 +1,20 @@
 """A first layout for a sample of a delimited file, as people save it."""
 
 import csv
-from collections.abc import Sequence
-from dataclasses import replace
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from adapters.formats.delimited.cells import said_in
-from adapters.formats.delimited.figures import columns_with_comma, pointed
+from adapters.formats.delimited.figures import columns_with_comma, doubt_decimal_marks, pointed
+from adapters.formats.delimited.grid import GridCell, read_sheet
+from adapters.formats.delimited.header import is_counter
 from adapters.formats.delimited.layout import LINE, ROWS, DelimitedLayout
-from adapters.formats.delimited.recognition import plain_name
-from adapters.formats.delimited.rows import FileRefusedError
-from adapters.formats.delimited.rows_of_no_trade import counted_in, is_of_numbers
+from adapters.formats.delimited.rows import FileRefusedError, legible
+from adapters.formats.delimited.sample_table import ROWS_MAX, Row, SampleTable, split_table
 from adapters.formats.delimited.unknown_text import decode_text, find_delimiter, normalize_quotes
-from adapters.formats.delimited.workbook import is_workbook, sheets_of
+from adapters.formats.delimited.workbook import is_workbook, open_workbook, sheets_of
 from adapters.layout import Column, Described, NativePlaces, Sketch
+from canonical.problems import shortened
 
 _WIDE: Final = str.maketrans("/[]@", "／［］＠")
 _USUAL: Final = (  # columns by which a workbook's sheet is known: those of trades, and of lists of fields
@@ -31,71 +32,100 @@ _USUAL: Final = (  # columns by which a workbook's sheet is known: those of trad
         "Length",
     ),
 )
-_TOTALS: Final = frozenset(("合計", "総計", "小計", "total", "grandtotal", "subtotal"))
 _WIDTH_MAX: Final = 16_384  # columns, as in Excel
-_HEADER_ROWS_MAX: Final = 50
-_ROWS_MAX: Final = 1_000  # more of them teach little
 _COUNTED_BESIDES_MAX: Final = 2  # the header and the line itself
 _WIDTH_MIN: Final = 2  # of a table
-_NAMED_MIN: Final = 0.6  # of the columns: a title has fewer names
 
 
 def sketch(raw: bytes, _: Described) -> Sketch | None:
     """What the sample looks like; None where it is no table."""
     layout: dict[str, Any] = {}
     if is_workbook(raw):
-        encoding, rows = "cp932", _of_workbook(raw)
+        encoding, (sheet_names, rows) = "cp932", _of_workbook(raw)
     else:
         encoding, text = decode_text(raw)
         delimiter = find_delimiter(text)
         if not delimiter or text.lstrip()[:1] in ("<", "{", "["):
             return None
-        rows = _of_text(text, delimiter)
+        sheet_names, rows = [], _of_text(text, delimiter)
         layout |= {"delimiter": delimiter} if delimiter != "," else {}
     width = max(map(len, rows), default=0)
     if not _WIDTH_MIN <= width <= _WIDTH_MAX:
         return None
     layout["encoding"] = "utf-8" if encoding.startswith("utf") else "cp932"
-    at = _header_at(rows, width)
-    names = (
-        _names(rows[at], width, layout["encoding"])
-        if at is not None
-        else [f"column {n}" for n in range(1, width + 1)]
-    )
-    below = rows[0 if at is None else at + 1 :]
-    counted = counted_in(below[-1]) if below else None
-    body = _trades(below if counted is None else below[:-1], width)
-    columns = tuple(
-        Column(name, "" if at is None else name, tuple("".join(row[place : place + 1]) for row in body))
-        for place, name in enumerate(names)
-        if name and name not in names[:place]
-    )
+    table = split_table(rows, width)
+    numbered = [f"column {number}" for number in range(1, width + 1)]
+    names = numbered if table.header is None else _names(table.header, width, layout["encoding"])
+    named = [at for at, name in enumerate(names) if name and name not in names[:at]]
     remarks = {"encoding": f"the sample is in {encoding}; the node reads others too, and writes this one"}
-    if at is None:
+    if table.header is None:
         layout["header"] = False
         remarks["columns"] = "the file has no header: name the columns as you like, in this order"
-    if len(columns) < len(names):
+    if len(named) < len(names):
         layout["unknown_columns"] = "ignore"
         remarks["unknown_columns"] = "some columns have no name, or that of another one"
-    layout["columns"] = [column.place for column in columns]
-    if commas := columns_with_comma([column.values for column in columns]):
-        layout["decimal_comma"] = [columns[at].place for at in commas]
+    layout["columns"] = [names[at] for at in named]
+    columns = _build_columns(table, {at: names[at] for at in named}, layout)
+    if "decimal_comma" in layout:
         remarks["decimal_comma"] = "a comma stands before decimals, and a point between thousands"
-        columns = tuple(
-            replace(column, values=tuple(map(pointed, column.values))) if at in commas else column
-            for at, column in enumerate(columns)
+    if table.counted_besides is not None:
+        _note_count(table.counted_besides, layout, remarks)
+    layout |= {"required": []} if table.header is not None else {}
+    doubts = tuple(_list_unread(table, names, named))
+    return Sketch(layout, columns, remarks, groups=True, notes=(*sheet_names, *table.notes), doubts=doubts)
+
+
+def _build_columns(
+    table: SampleTable, names: Mapping[int, str], layout: dict[str, Any]
+) -> tuple[Column, ...]:
+    """Build the named columns, with decimal points. Those with a decimal comma are added to `layout`."""
+    cells = [[row[at] for row in table.body] for at in names]
+    commas = columns_with_comma([[cell.text for cell in column] for column in cells])
+    if commas:
+        layout["decimal_comma"] = [name for number, name in enumerate(names.values()) if number in commas]
+    typed = [[cell.text for cell in column if not cell.is_number] for column in cells]
+    doubts = doubt_decimal_marks(typed, commas, has_semicolons=layout.get("delimiter") == ";")
+    return tuple(
+        Column(
+            name,
+            "" if table.header is None else name,
+            tuple(
+                pointed(one.text) if number in commas and not one.is_number else one.text for one in column
+            ),
+            second_name="".join(one.text for one in table.second_header[at : at + 1] if one.text != name),
+            number_formats=tuple(dict.fromkeys(one.number_format for one in column if one.number_format)),
+            doubt=f"'{name}' has {doubts[number]}" if number in doubts else "",
         )
-    if counted is not None:
-        _note_count(counted - len(below) + 1, layout, remarks)
-    layout |= {"required": []} if at is not None else {}
-    return Sketch(layout, columns, remarks, groups=True)
+        for number, ((at, name), column) in enumerate(zip(names.items(), cells, strict=True))
+    )
 
 
-def _of_text(text: str, delimiter: str) -> list[list[str]]:
+def _list_unread(table: SampleTable, names: Sequence[str], named: Collection[int]) -> Iterator[str]:
+    """List the parts of a sample that no column of its sketch has."""
+    for at, name in enumerate(names):
+        if at in named:
+            continue
+        first = names.index(name) if name else None
+        values = (
+            row[at].text
+            for before, row in enumerate(table.body)
+            if not (is_counter(row[at].text, before) if first is None else row[at].text == row[first].text)
+        )
+        if value := next(filter(None, values), ""):
+            cause = f"the name of an earlier one, '{name}'" if name else "no name"
+            said = f"column {at + 1} has values such as {shortened(legible(value))!r} and {cause}"
+            yield f"{said}, so it cannot be read: ask for another name, or confirm that it is not needed"
+    if table.is_cut:
+        yield f"only the first {ROWS_MAX:,} rows were examined: confirm that the others are like them"
+
+
+def _of_text(text: str, delimiter: str) -> list[Row]:
     """Return the rows that are not empty; none where a field is longer than the csv module takes."""
     lines = csv.reader(normalize_quotes(text, delimiter), delimiter=delimiter)
     try:
-        return [[said_in(cell) for cell in row] for row in lines if any(cell.strip() for cell in row)]
+        return [
+            [GridCell(said_in(cell)) for cell in row] for row in lines if any(cell.strip() for cell in row)
+        ]
     except csv.Error:
         return []
 
@@ -109,13 +139,6 @@ def _note_count(besides: int, layout: dict[str, Any], remarks: dict[str, str]) -
         remarks["counted_besides"] = "that line counts other lines as well, such as the header and itself"
 
 
-def _trades(rows: Sequence[list[str]], width: int) -> list[list[str]]:
-    """The rows without those that are too short, and without sums."""
-    body = [row for row in rows if len(row) >= width - 1][:_ROWS_MAX]
-    body = [row for row in body if _TOTALS.isdisjoint(map(plain_name, row))]
-    return [row for row in body if not is_of_numbers(row)] or body
-
-
 def places(layout: DelimitedLayout) -> NativePlaces:
     """The columns; with groups, those of a whole group stand above its rows."""
     every = frozenset((*layout.columns, LINE))
@@ -124,33 +147,18 @@ def places(layout: DelimitedLayout) -> NativePlaces:
     return NativePlaces(frozenset((*layout.group_by, *layout.shared, LINE, ROWS)), every)
 
 
-def _of_workbook(raw: bytes) -> list[list[str]]:
+def _of_workbook(raw: bytes) -> tuple[list[str], list[Row]]:
+    """Return the name of the sheet with the most usual columns, and its rows."""
+    layout = DelimitedLayout(name="sample", columns=_USUAL)
     try:
-        sheets = sheets_of(raw, DelimitedLayout(name="sample", columns=_USUAL))
+        sheets = sheets_of(raw, layout)
+        if not sheets:
+            return [], []
+        at = max(range(len(sheets)), key=lambda at: (not sheets[at].is_hidden, sheets[at].names))
+        with open_workbook(raw, layout.limits.bytes_max) as book:
+            return [sheets[at].name], [row.cells for row in read_sheet(book, book.sheets[at], layout)]
     except FileRefusedError:
-        return []
-    found = max(sheets, key=lambda sheet: (not sheet.is_hidden, sheet.names), default=None)
-    return [[said_in(cell) for cell in row.cells] for row in found.rows] if found else []
-
-
-def _header_at(rows: Sequence[Sequence[str]], width: int) -> int | None:
-    """The first row that names the columns; None where the first rows are trades already."""
-    for at, row in enumerate(rows[:_HEADER_ROWS_MAX]):
-        named = [cell for cell in row if cell.strip()]
-        if len(named) >= _NAMED_MIN * width:
-            is_data = any(map(_begins_with_digit, named))
-            return None if is_data and not _names_figures(row, rows[at + 1 : at + 2]) else at
-    return None
-
-
-def _begins_with_digit(cell: str) -> bool:
-    return cell[:1].isdigit()
-
-
-def _names_figures(row: Sequence[str], below: Sequence[Sequence[str]]) -> bool:
-    """Whether a row has words above figures, so that its own digits are names, such as a fund's code."""
-    pairs = zip(row, below[0] if below else (), strict=False)
-    return sum(_begins_with_digit(figure) and not _begins_with_digit(name) for name, figure in pairs) > 1
+        return [], []
 
 
 def _names(header: Sequence[str], width: int, encoding: str) -> list[str]:
