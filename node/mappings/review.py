@@ -43,6 +43,9 @@ DATES: Final = ("terms/trade_date", "terms/settlement_date")
 ORDERS: Final[tuple[FirstInDates, ...]] = ("day", "month")
 _QUANTITIES: Final = ("block/quantity", FUND + "quantity")
 _GROSS, _NET, _TAX = FUND + "gross", FUND + "net", FUND + "consumption_tax"
+_ACCRUED: Final = FUND + "accrued"
+_LEEWAY: Final = {_GROSS: Decimal(0), _NET: Decimal("0.1")}
+"""How far an amount may be from quantity x price, as a share of it: a net amount has charges and interest."""
 _NO_FIGURES: Final = (FUND + "account/code", FUND + "reference")
 _DATE_IN_TEXT: Final = re.compile(
     r"(?:(?:令和|R) ?)?\d{1,4} ?[年/.-] ?\d{1,2} ?[月/.-] ?\d{1,4}日?|\b\d{8}\b"
@@ -110,7 +113,7 @@ def find_statements(reading: DraftReading) -> Iterator[Statement]:
                 f"the name of {_quote(column.place)}", find_hints(column.name), to, is_in_name=True
             )
             where = f"{_quote(column.second_name)} in the header of {_quote(column.place)}"
-            yield Statement(where, find_hints(column.second_name), to)
+            yield Statement(where, find_hints(f"({column.second_name})"), to)  # '000 reads as 000
             for code in column.number_formats:
                 yield Statement(f"the cell format of {_quote(column.place)}", find_format_hints(code), to)
     remarks = [guess.column for to, guess in reading.read.items() if to == "remarks"]
@@ -262,14 +265,17 @@ def _check_codes(columns: Mapping[str, Column]) -> Iterator[str]:
 
 
 def _check_unused(column: Column, columns: Mapping[str, Column]) -> Iterator[str]:
-    """Report an unread column whose name says quantity, money, currency or side."""
+    """Report an unread column whose name says quantity, money, currency or side.
+
+    Amounts that follow from the trade's terms are only listed as unused, if they agree with the terms.
+    """
     to = _guess_by_name(column.name)
-    if not (_is_figure(to) or to in (CURRENCY, SIDE, ACTION)):
+    if to == _ACCRUED or not (_is_figure(to) or to in (CURRENCY, SIDE, ACTION)):
         return
     is_zero = all(is_blank(value) or is_number(value) for value in column.values) and not any(numbers(column))
     alike = _QUANTITIES if to in _QUANTITIES else (to,)
     repeats = any(columns[other].values == column.values for other in alike if other in columns)
-    if not (is_zero or repeats or (to == _GROSS and _is_quantity_times_price(column, columns))):
+    if not (is_zero or repeats or _follows_from_price(column, to, columns)):
         yield (
             f"{_quote(column.place)} ({examples(column.values)}) looks like {to}, and no rule reads it: "
             "write one, or confirm that the trade is right without it"
@@ -278,17 +284,17 @@ def _check_unused(column: Column, columns: Mapping[str, Column]) -> Iterator[str
         yield from _check_units(Statement(f"the header of {_quote(column.place)}", hints, to), "")
 
 
-def _is_quantity_times_price(gross: Column, columns: Mapping[str, Column]) -> bool:
-    if PRICE not in columns:
+def _follows_from_price(column: Column, to: str, columns: Mapping[str, Column]) -> bool:
+    """Return whether a column of gross or net amounts agrees with quantity x price in every row."""
+    if to not in _LEEWAY or PRICE not in columns:
         return False
-    factor = Decimal("0.01") if converter_of_prices(columns) == "percent_price" else 1
+    factor = Decimal("0.01") if converter_of_prices({**columns, to: column}) == "percent_price" else 1
+    prices, amounts = numbers(columns[PRICE]), numbers(column)
     return any(
         all(
-            abs(abs(quantity * price * factor) - abs(amount)) < 1
-            for quantity, price, amount in zip(
-                *map(numbers, (columns[to], columns[PRICE], gross)), strict=False
-            )
+            abs(abs(quantity * price * factor) - abs(amount)) < 1 + abs(amount) * _LEEWAY[to]
+            for quantity, price, amount in zip(numbers(columns[name]), prices, amounts, strict=False)
         )
-        for to in _QUANTITIES
-        if to in columns
+        for name in _QUANTITIES
+        if name in columns
     )

@@ -18,7 +18,14 @@ TRADE |= {"Side": "Buy", "Code": "7203", "Fund": "F1", "Qty": "1000", "Price": "
 MONEY = {"Commission": "2850", "Tax": "285", "Net": "2853135"}
 
 
-def table(*changes: dict, renamed: dict | None = None, above="", second="", below="", between=",") -> bytes:
+def table(
+    *changes: dict,
+    renamed: dict | None = None,
+    above: str = "",
+    second: str = "",
+    below: str = "",
+    between: str = ",",
+) -> bytes:
     rows = [TRADE | {"Ref": f"T{n}"} | change for n, change in enumerate(changes or [{}], start=1)]
     header = [(renamed or {}).get(name, name) for name in rows[0]]
     lines = [above, between.join(header), second, *(between.join(row.values()) for row in rows), below]
@@ -74,6 +81,7 @@ UNDECIDED = {
     "tax in a title": (table(MONEY, above="手数料は税込です"), "tax is included"),
     "unread commission": (table({"Commission": "2850"}), "looks like fund/commission"),
     "gross that disagrees": (table({"Gross": "2850000000"}), "looks like fund/gross"),
+    "net that disagrees": (table({"Net": "2853135000"}), "looks like fund/net"),
     "day or month": (table({"Trade Date": "12/01/2026", "Settle Date": "12/03/2026"}), "the month first"),
     "another date in a title": (table(above="約定日：令和8年12月24日"), "has other dates"),
     "date in a title alone": (
