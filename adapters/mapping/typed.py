@@ -12,6 +12,11 @@ from typing import Final, Literal, TypeAlias
 YEARS: Final = range(1970, 2100)
 """Of trades: another year is a slip."""
 
+AS_ABOVE: Final = frozenset(
+    ("〃", "′′", '"', "”", "''", "々", "↓", "同上", "同じ", "上に同じ", "ditto", "sameasabove", "same")
+)
+"""Ditto marks, without spaces and in small letters."""
+
 FirstInDates: TypeAlias = Literal["", "day", "month"]
 
 _MINUS: Final = "−‐‑‒–—－▲△-"  # the plain one last, where it is no range of letters
@@ -111,6 +116,14 @@ def is_dash(text: str, currency: str = "") -> bool:
     """Whether a text is what spreadsheets and brokers write for no amount: "-", "--" and "¥ -"."""
     said = "".join(unicodedata.normalize("NFKC", text).split()) if len(text) <= _DASH_CHARACTERS_MAX else ""
     return _DASH.fullmatch(_marks(currency).sub("", said)) is not None
+
+
+def is_as_above(text: str) -> bool:
+    """Whether a cell says that the one above it holds for its row too."""
+    return (
+        not text[-1:].isdigit()
+        and "".join(unicodedata.normalize("NFKC", text).split()).casefold() in AS_ABOVE
+    )
 
 
 def why_no_number(text: str) -> str:

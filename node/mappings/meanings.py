@@ -9,9 +9,8 @@ from functools import lru_cache
 
 from stdnum import isin, lei
 
-from adapters.formats.delimited.agreement import is_as_above
 from adapters.layout import Column
-from adapters.mapping.typed import day_of, is_dash, plain_number
+from adapters.mapping.typed import day_of, is_as_above, is_dash, plain_number
 from canonical.currencies import MINOR_UNITS
 from node.mappings.hints import find_hints, strip_hints
 from node.mappings.names import NAMES, OTHER_DATES, OTHER_FIGURES, PEOPLE, ROW_NUMBERS, WHOLE_ONLY

@@ -13,19 +13,16 @@ from typing import Final
 
 from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.errors import is_error
-from adapters.mapping.typed import day_of, plain_number
+from adapters.mapping.typed import AS_ABOVE, day_of, plain_number
 from canonical.problems import Problem, Rule, shortened
 
 Cells = Sequence[tuple[int, str]]
 """The line and the text of each row."""
 
-_AS_ABOVE: Final = frozenset(
-    ("〃", "′′", '"', "”", "''", "々", "↓", "同上", "同じ", "上に同じ", "ditto", "sameasabove", "same")
-)
 _AS_OTHERS: Final = frozenset(
     (
         *("", "-", "--", "na", "n/a", "#n/a", "nan", "null", "none", "nil", "なし", "無し"),
-        *_AS_ABOVE,
+        *AS_ABOVE,
     )
 )
 
@@ -37,11 +34,6 @@ def agreed(cells: Cells) -> str | None:
         return None
     # The spelling of most rows; else the shortest, and codes are written in capitals.
     return min(said, key=lambda text: (-said[text], len(text), text), default="")
-
-
-def is_as_above(text: str) -> bool:
-    """Whether a cell says that the one above it holds for its row too."""
-    return not text[-1:].isdigit() and _plain(text) in _AS_ABOVE
 
 
 def disagreeing(column: str, cells: Cells) -> Iterator[Problem]:

@@ -6,12 +6,13 @@ the fund. Rows are completed in their order, one at a time, so that a large file
 
 from collections.abc import Sequence
 
-from adapters.formats.delimited.agreement import agreed, is_as_above
+from adapters.formats.delimited.agreement import agreed
 from adapters.formats.delimited.columns import FileHeader, may_have_moved
 from adapters.formats.delimited.layout import DelimitedLayout
 from adapters.formats.delimited.recognition import REMARKS, plain_name
 from adapters.formats.delimited.rows import DelimitedRow
 from adapters.formats.delimited.rows_of_no_trade import is_note, is_total
+from adapters.mapping.typed import is_as_above
 
 
 class RowsAbove:

@@ -16,7 +16,6 @@ from typing import BinaryIO, Final, Literal, TypeAlias
 from pydantic import BaseModel, ValidationError
 
 from adapters.bounded_problem import build_problem
-from adapters.formats.delimited.agreement import is_as_above
 from adapters.formats.delimited.cells import QUOTES, said_in
 from adapters.formats.delimited.columns import FileHeader, fitted
 from adapters.formats.delimited.errors import is_error
@@ -50,6 +49,7 @@ from adapters.formats.delimited.rows import (
 )
 from adapters.formats.delimited.rows_above import RowsAbove
 from adapters.formats.delimited.rows_of_no_trade import Claims, check_above, says_nothing
+from adapters.mapping.typed import is_as_above
 from adapters.sections import NO_SECTION, ROWS_MAX, Keys, Place, Section, Survey, cut
 from canonical.problems import Problem, Rule
 
