@@ -6,7 +6,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).parent.parent
-sys.path[:0] = [str(ROOT), str(ROOT / "tests" / "scenes")]
+sys.path[:0] = [str(ROOT), str(ROOT / "tests" / "scenes"), str(ROOT / "tests" / "whole")]
 
 import api_page  # noqa: E402 - after the path
 from conversations import PAGES, played  # noqa: E402 - after the path
