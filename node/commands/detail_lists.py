@@ -4,6 +4,7 @@ from pathlib import Path
 
 from node.base.identity import is_same_person
 from node.base.list_files import rows_in
+from node.commands.options import screen
 from node.governance.act_submission import submit_entries
 from node.inspection.view import reading
 from node.people.roster import Roster
@@ -25,10 +26,10 @@ def propose_details(
         details = details_in(rows_in(file, FIELDS, ("since",), SetupError))
     except FieldsWrongError as error:
         raise SetupError(f"{file}, {error}") from error
-    name, full_name = _identify(settings, institution, person)
     with reading(settings) as view:
         if institution not in view.register.now.served_by(view.settings.sp):
             raise SetupError(f"{settings.sp} does not act for {institution}: an SP that does must do this")
+        name, full_name = _identify(settings, institution, person)
         parts = [details[first : first + DETAILS_MAX] for first in range(0, len(details), DETAILS_MAX)]
         entries = [
             sealed(
@@ -42,8 +43,18 @@ def propose_details(
 
 
 def _identify(settings: NodeSettings, institution: str, typed: str) -> tuple[str, str]:
-    """Return the sign-in name and full name of the firm's one person so called; else the name as typed."""
+    """Return the sign-in name and full name of the firm's one person so called; else warn, and keep the name.
+
+    An unknown name is no error: the person may sign in at another SP, or nowhere.
+    """
     people = (entry.person for entry in Roster(settings.data_folder).entries.values())
     names = [(one.name, one.full_name) for one in people if one.rights.institution == institution]
     found = [one for one in names if is_same_person([typed], one)]
-    return found[0] if len(found) == 1 else (typed, typed)
+    if len(found) == 1:
+        return found[0]
+    matches = "several people" if found else "nobody"
+    screen(stderr=True).print(
+        f'warning: --person "{typed}" matches {matches} of {institution} in `yakujo page people`. If the name'
+        " is misspelt, the proposer can approve this alone: have it turned down, and propose it again"
+    )
+    return typed, typed
