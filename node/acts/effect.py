@@ -28,11 +28,13 @@ from canonical.submission import Submission
 from node.acts.reading import in_force
 from node.acts.restating import Group, Parts, block_in, figures_in
 from node.acts.trying import Foreseen, Simulation, simulate
+from node.acts.withdrawn import withdrawn_from, withdrawn_references
 from node.clients.code_lookup import Directory
 from node.clients.parsing import Parser, Ready
 from node.clients.refusals import DirectReply
 from node.clients.staff import staff_client
 from node.history.by_reference import said_with
+from node.history.on_its_way import is_cancelling, waiting_submissions
 from node.history.sides import change_asked, side, sides_of
 from node.inbound.steps.consent import is_consent
 from node.inbound.steps.rewrites import Sent, meaning
@@ -58,6 +60,7 @@ class _Trade(NamedTuple):
     """A trade before the messages. own: the sender's statements in force. theirs: the other side's.
 
     is_bound: the sender has agreed to some of theirs. change: a request that waits for the sender's consent.
+    given_up: the sender's withdrawn statements about accounts for which it has no figures now.
     """
 
     role: Role
@@ -66,6 +69,11 @@ class _Trade(NamedTuple):
     is_agreed: bool
     is_bound: bool
     change: Change | None
+    given_up: tuple[Group, ...]
+
+
+_Share = tuple[str | None, str | None, str, Decimal]
+"""Broker, investor, account and quantity: what a statement must repeat to agree with the other side's."""
 
 
 def effects_of(view: View, institution: str, raws: Sequence[bytes]) -> Iterator[Effect]:
@@ -85,13 +93,47 @@ def effects_of(view: View, institution: str, raws: Sequence[bytes]) -> Iterator[
                 yield _UNKNOWN
     for said in [groups] if len(raws) > 1 and groups else [[group] for group in groups]:
         yield _effect(view, institution, said)
+    yield from _effects_of_substitutions(view, institution, groups)
+
+
+def _effects_of_substitutions(view: View, institution: str, groups: Sequence[Group]) -> Iterator[Effect]:
+    """Yield an acceptance where one message withdraws figures from a break, and another states new ones.
+
+    They stand in the same spreadsheet, or one of them waits for the ledger, so no simulation sees both.
+    """
+    cancels = any(isinstance(one, Cancellation) for one in chain.from_iterable(groups))
+    looks_back = cancels or (any(map(_is_new, groups)) and is_cancelling(view.connection, institution))
+    waiting = list(waiting_submissions(view.connection, institution)) if looks_back else []
+    for withdrawing, stating in ((groups, [*groups, *waiting]), (waiting, groups)):
+        new = {share: group for group in stating if _is_new(group) for share in _shares(group)}
+        for group in filter(withdrawn_references, withdrawing) if new else ():
+            trade = _trade_before(view, institution, group, Simulation(None))
+            own = tuple(chain.from_iterable(trade.own))
+            others = [new[share] for share in _shares(trade.theirs) if share in new]
+            if others and figures_in(own) and not trade.is_agreed and not figures_in(group):
+                taking = Act.CONFIRM if trade.role is Role.BROKER else Act.AFFIRM
+                yield Effect(frozenset({Act.ACCEPT, taking}), max(map(_value, (own, trade.theirs))))
+
+
+def _is_new(messages: Group) -> bool:
+    return bool(figures_in(messages)) and not withdrawn_references(messages)
+
+
+def _shares(messages: Group) -> Iterator[_Share]:
+    for key, funds in figures_in(messages).items():
+        yield messages[0].broker.lei, messages[0].investor.lei, key, total(fund.quantity for fund in funds)
 
 
 def _effect(view: View, institution: str, said: Sequence[Group]) -> Effect:
     messages = tuple(chain.from_iterable(said))
     simulation = simulate(view, institution, said)
     trade = _trade_before(view, institution, messages, simulation)
-    return Effect(frozenset(_classify(trade, messages, simulation.foreseen)), _amount(trade, messages))
+    foreseen = Foreseen.AGREES if simulation.agrees else simulation.foreseen
+    acts, amount = frozenset(_classify(trade, messages, foreseen)), _amount(trade, messages)
+    if Act.ACCEPT in acts and amount is not None:
+        taken = (trade.theirs,) if simulation.agrees else ()
+        amount = max((amount, *map(_value, (*trade.given_up, *taken))))
+    return Effect(acts, amount)
 
 
 def _trade_before(view: View, institution: str, messages: Group, simulation: Simulation) -> _Trade:
@@ -100,7 +142,10 @@ def _trade_before(view: View, institution: str, messages: Group, simulation: Sim
     is_broker = institution == first.broker.lei
     role, other = (Role.BROKER, Role.INVESTOR) if is_broker else (Role.INVESTOR, Role.BROKER)
     between = relationship(first.broker.lei or "", first.investor.lei or "")
-    withdrawn, answered = _withdrawn(messages), {m.answers for m in messages if isinstance(m, _Response)}
+    withdrawn, answered = (
+        withdrawn_references(messages),
+        {m.answers for m in messages if isinstance(m, _Response)},
+    )
     named = [half for name in withdrawn for half in sides_of(connection, between, role, name)]
     named += (half for name in answered for half in sides_of(connection, between, other, name))
     ids = {name for half in (*named, *simulation.halves) for name in (half.id, half.other) if name}
@@ -109,7 +154,8 @@ def _trade_before(view: View, institution: str, messages: Group, simulation: Sim
     theirs = [group for half in halves if half.role is other for _, group in in_force(view, half)]
     for name in withdrawn - {one.reference for group in own for one in group}:  # not on the ledger yet
         own += (group for group in [next(said_with(connection, name, institution, first), ())] if group)
-    change = change_asked(connection, *halves)
+    change, stated = change_asked(connection, *halves), figures_in(chain.from_iterable(own)).keys()
+    earlier = (withdrawn_from(connection, institution, half) for half in halves if half.role is other)
     return _Trade(
         role=role,
         own=tuple(own),
@@ -117,13 +163,8 @@ def _trade_before(view: View, institution: str, messages: Group, simulation: Sim
         is_agreed=any(half.agreed for half in halves),
         is_bound=any(word.agreed for half in halves if half.role is other for word in half.words),
         change=change if change is not None and change.by is other else None,
+        given_up=tuple(group for group in chain.from_iterable(earlier) if figures_in(group, stated)),
     )
-
-
-def _withdrawn(messages: Group) -> set[str]:
-    """Return the references that messages cancel or replace."""
-    names = (one.cancels if isinstance(one, Cancellation) else one.replaces for one in messages)
-    return set(filter(None, names))
 
 
 def _classify(trade: _Trade, messages: Group, foreseen: Foreseen | None) -> Iterator[Act]:
@@ -135,14 +176,14 @@ def _classify(trade: _Trade, messages: Group, foreseen: Foreseen | None) -> Iter
         yield Act.REFUSE
     if any(isinstance(one, Cancellation) for one in messages):
         yield Act.CANCEL
-    if _withdrawn(messages) or own.keys() & new.keys():
+    if withdrawn_references(messages) or own.keys() & new.keys():
         yield Act.CORRECT
     if is_refusal:
         return
     if trade.change is not None:
         yield Act.CANCEL if trade.change.cancels else Act.CONSENT
     elif responses or _takes_their_figures(trade, messages, foreseen):
-        if own:
+        if own or trade.given_up:
             yield Act.ACCEPT
         if not own or own.keys() < figures_in(trade.theirs).keys():
             yield Act.CONFIRM if trade.role is Role.BROKER else Act.AFFIRM
@@ -150,14 +191,16 @@ def _classify(trade: _Trade, messages: Group, foreseen: Foreseen | None) -> Iter
 
 def _takes_their_figures(trade: _Trade, messages: Group, foreseen: Foreseen | None) -> bool:
     """Tell whether statements agree with the other side's where the sender has not agreed so far."""
-    if trade.is_agreed or all(isinstance(one, Cancellation) for one in messages):
+    if trade.is_agreed:
         return False
+    if all(isinstance(one, Cancellation) for one in messages):
+        return foreseen is Foreseen.AGREES  # another message of the sender takes the place
     own, new, theirs = (
         _nets(figures_in(each)) for each in (chain.from_iterable(trade.own), messages, trade.theirs)
     )
     if (new & theirs) - own:
         return True
-    if _withdrawn(messages):  # where the matching cannot tell yet, the correction may end the break
+    if withdrawn_references(messages):  # where the matching cannot tell yet, the correction may end the break
         return bool(trade.theirs) and foreseen is not Foreseen.DIFFERS
     return bool(theirs) and (foreseen is Foreseen.AGREES or (foreseen is Foreseen.FITS and bool(new)))
 
@@ -168,14 +211,14 @@ def _nets(parts: Parts) -> set[tuple[str, str, Decimal]]:
 
 def _amount(trade: _Trade, messages: Group) -> Decimal | None:
     """Return the largest value that the whole trade has for the sender, before or after the messages."""
-    withdrawn, before = _withdrawn(messages), tuple(chain.from_iterable(trade.own))
+    withdrawn, before = withdrawn_references(messages), tuple(chain.from_iterable(trade.own))
     kept = (group for group in trade.own if not any(one.reference in withdrawn for one in group))
     versions = [before, (*chain.from_iterable(kept), *messages)]
     responds = any(isinstance(one, _Response) for one in messages)
     if responds or trade.is_agreed or trade.is_bound or not any(map(figures_in, versions)):
         versions.append(trade.theirs)
     if trade.change is not None:
-        replaced = _withdrawn(trade.change.messages)
+        replaced = withdrawn_references(trade.change.messages)
         versions.append((*(m for m in trade.theirs if m.reference not in replaced), *trade.change.messages))
     return max(map(_value, versions)) if any(map(figures_in, versions)) else None
 

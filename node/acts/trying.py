@@ -28,10 +28,14 @@ class Foreseen(StrEnum):
 
 
 class Simulation(NamedTuple):
-    """foreseen: None where nobody can tell. halves: the sides of trades that would hold the messages."""
+    """foreseen: None where nobody can tell. halves: the sides of trades that would hold the messages.
+
+    agrees: some trade becomes agreed, whatever follows for the others.
+    """
 
     foreseen: Foreseen | None
     halves: tuple[Half, ...] = ()
+    agrees: bool = False
 
 
 def foreseen(
@@ -50,7 +54,7 @@ def simulate(view: View, institution: str, said: Sequence[tuple[Message, ...]]) 
         return Simulation(None)
     rules = view.register.rules_on(*sides, position)
     time = on_the_clock(stored_time(view.connection), view.network.time_zone)
-    changed, last = dict[str, Canonical | None](), Foreseen.DIFFERS
+    changed, last, agrees = dict[str, Canonical | None](), Foreseen.DIFFERS, False
 
     def state(key: str) -> Canonical | None:
         return changed[key] if key in changed else view.state(key)
@@ -65,9 +69,10 @@ def simulate(view: View, institution: str, said: Sequence[tuple[Message, ...]]) 
                 return Simulation(Foreseen.REFUSED)
             if isinstance(outcome, Result):
                 last = _told(outcome)
+                agrees |= last is Foreseen.AGREES
         changed |= decision.changes
     halves = (one for one in changed.values() if isinstance(one, Half))
-    return Simulation(last, tuple(half for half in halves if _holds_simulated(half)))
+    return Simulation(last, tuple(half for half in halves if _holds_simulated(half)), agrees)
 
 
 def _holds_simulated(half: Half) -> bool:

@@ -23,6 +23,7 @@ from node.casework.deed import WORDS_CHARACTERS, Deed, Did, KnownDeed, answer_to
 from node.clients.reading_rights import Right
 from node.desk.doing import deed_of
 from node.desk.gate import has_unread_messages
+from node.desk.lapsed import is_noted, is_on_ledger, note_lapse
 from node.desk.sending import Chosen, build_arrivals
 from node.desk.topic import Answer, Scope, Told, Tools
 from node.history.on_its_way import waiting_with
@@ -114,7 +115,8 @@ def _list_unfinished(tools: Tools) -> list[Deed]:
             for deed, position, sp, _ in deeds(view.connection, lei, first=first):
                 if deed.did is Did.APPROVED and (position is None or sp == view.settings.sp):
                     release = _release(view, deed) if position is not None else None
-                    if release is None or release.arrivals:
+                    is_open = release is None or release.arrivals or not release.is_sent
+                    if is_open and not is_noted(view.connection, deed):
                         found.append(deed)
     return found
 
@@ -165,20 +167,25 @@ async def _send(tools: Tools, approval: Deed, release: _Release) -> Deed | None:
     if release.arrivals:
         log.info("page_acted", **about, position=approval.position)
     if not release.is_sent:
+        await tools.store.write(partial(note_lapse, approval=approval))
         log.warning("page_approval_lapsed", **about)
     return approval if release.is_sent else None
 
 
 def _release(view: View, approval: Deed) -> _Release | None:
     """Decide what an approval sends; None while the firm's own messages on their way may change that."""
-    if approval.trade == OF_MANY:
-        return _release_list(view, approval)
+    if is_noted(view.connection, approval):
+        return _Release((), is_sent=False)
+    return (_release_list if approval.trade == OF_MANY else _release_action)(view, approval)
+
+
+def _release_action(view: View, approval: Deed) -> _Release | None:
     institution, asked = approval.institution, f"approved-{proposal_mark(approval.about)}"
     done = acted(view, institution, approval.trade)
     is_sent = any(one.asked == asked for one in done)
     proposal = proposal_of(view, institution, approval.about)
     if proposal is None:
-        return _Release((), is_sent)
+        return _Release((), is_sent or is_on_ledger(view, approval))
     if not is_sent:
         if any(one.position == approval.position and not one.is_refused for one in done):
             return _Release((), is_sent=False)  # a colleague's action on the same trade came first
@@ -205,6 +212,6 @@ def _release_list(view: View, approval: Deed) -> _Release | None:
         return None
     found = proposed_list(view, institution, name)
     if found is None or not found.is_current:
-        return _Release((), is_sent=False)
+        return _Release((), is_sent=found is not None and found.look.is_sent)
     arrival = approved_arrival(name, institution, approval.person, found.look.layout, found.look.raw)
     return _Release((arrival,), is_sent=True)

@@ -35,6 +35,7 @@ _NAMED: Final = """
         SELECT id FROM waiting_name WHERE sender = ? AND name IN (SELECT value FROM json_each(?)))
     ORDER BY id DESC
 """
+_ALL: Final = "SELECT body FROM outbox WHERE kind = 'submission' AND sender = ?"
 _HOLDING: Final = """
     SELECT body FROM outbox WHERE kind = 'submission' AND sender = ?
     AND EXISTS (SELECT 1 FROM json_each(?) WHERE instr(body, CAST(value AS BLOB))) ORDER BY id DESC
@@ -54,6 +55,11 @@ def waiting_with(connection: sqlite3.Connection, sender: str, *names: str) -> It
         rows = each(connection, _HOLDING, sender, json.dumps(texts))
     found = (SUBMISSION.validate_json(body) for (body,) in rows)
     return (one.messages for one in found if not _names_in(one).isdisjoint(names))
+
+
+def waiting_submissions(connection: sqlite3.Connection, sender: str) -> Iterator[tuple[Message, ...]]:
+    """Yield the messages of each of an institution's submissions that wait for the ledger."""
+    return (SUBMISSION.validate_json(body).messages for (body,) in each(connection, _ALL, sender))
 
 
 def is_cancelling(connection: sqlite3.Connection, sender: str) -> bool:

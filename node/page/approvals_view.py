@@ -1,16 +1,17 @@
 """What waits for a second person: on the page of its trade, and together on Today."""
 
 from dataclasses import dataclass
-from datetime import date, datetime
+from datetime import date, datetime, timedelta
 from functools import partial
 from http import HTTPStatus
 from urllib.parse import quote
 from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import Call, Reply, Route
-from node.acts.approval import Proposal, proposals
-from node.casework.deed import Did, deeds
+from node.acts.approval import DAYS_BACK, Proposal, proposals
+from node.casework.deed import Deed, Did, deeds
 from node.clients.reading_rights import Right, Rights
+from node.desk.lapsed import list_lapses
 from node.desk.topic import Told
 from node.inspection.view import View
 from node.overview.today import Words
@@ -21,6 +22,7 @@ from node.page.hands import security_of
 from node.page.views import Reader
 from node.register.ledger_time import moment
 from node.setup.page_settings import Act
+from node.sheets.proposed import OF_MANY
 from node.trade_index.listing import trade_in_store
 
 ID_CHARACTERS_MAX = 300
@@ -59,35 +61,82 @@ def proposals_of(
 
 @dataclass(frozen=True, slots=True)
 class TurnedDown:
-    """Who has turned down the last proposal about a trade as it stands. at: by the market's clock."""
+    """The answer to a trade's last proposal, which was not sent. at: by the market's clock.
+
+    has_lapsed: the person has approved it, but the trade changed first.
+    """
 
     person: str
     at: datetime
+    has_lapsed: bool = False
 
 
 def turned_down(view: View, reader: Reader, trade: str, seen: int) -> TurnedDown | None:
     """Why a proposal does not wait any more. seen: as of which position the reader sees the trade."""
     if reader.rights.hears is not None or not reader.rights.institution:
         return None
+    for _, approval in list_lapses(view, reader.rights.institution, trade=trade):
+        return TurnedDown(approval.full_name or approval.person, _time_of(view, approval), has_lapsed=True)
     known = [one.deed for one in deeds(view.connection, reader.rights.institution, trade=trade)]
     if not known or (known[-1].did, known[-1].position) != (Did.TURNED_DOWN, seen):
         return None
     last = known[-1]
-    at = moment(last.at).astimezone(ZoneInfo(view.network.time_zone))
-    return TurnedDown(last.full_name or last.person, at)
+    return TurnedDown(last.full_name or last.person, _time_of(view, last))
+
+
+@dataclass(frozen=True, slots=True)
+class LapseShown:
+    """An approval that was not carried out. trade: empty for a spreadsheet. name: its file, or the security.
+
+    person, at: who approved it, and when by the market's clock.
+    """
+
+    id: str
+    trade: str
+    name: str
+    person: str
+    at: datetime
+
+
+def lapses_of(view: View, reader: Reader, today: date) -> tuple[LapseShown, ...]:
+    """List the lapsed approvals of the last days that the reader has proposed or approved."""
+    rights, person = reader.rights, reader.person
+    if rights.hears is not None or not rights.institution:
+        return ()
+    return tuple(
+        LapseShown(
+            id=proposal.id,
+            trade="" if proposal.trade == OF_MANY else proposal.trade,
+            name=proposal.words if proposal.trade == OF_MANY else _security_in(view, proposal),
+            person=approval.full_name or approval.person,
+            at=_time_of(view, approval),
+        )
+        for proposal, approval in list_lapses(
+            view, rights.institution, first=today - timedelta(days=DAYS_BACK)
+        )
+        if any(deed.is_by(person.name, person.full_name) for deed in (proposal, approval))
+    )
+
+
+def _time_of(view: View, deed: Deed) -> datetime:
+    return moment(deed.at).astimezone(ZoneInfo(view.network.time_zone))
+
+
+def _security_in(view: View, deed: Deed) -> str:
+    trade = trade_in_store(view.connection, deed.trade)
+    return security_of(view, trade) if trade is not None else deed.trade
 
 
 def _shown(view: View, reader: Reader, one: Proposal) -> ProposalShown:
     columns, (lines,) = figures_of_offers([one.offer])
     person, deed = reader.person, one.deed
-    trade = trade_in_store(view.connection, deed.trade)
     return ProposalShown(
         id=deed.id,
         trade=deed.trade,
-        security=security_of(view, trade) if trade is not None else deed.trade,
+        security=_security_in(view, deed),
         act=one.offer.act,
         person=deed.full_name or deed.person,
-        at=moment(deed.at).astimezone(ZoneInfo(view.network.time_zone)),
+        at=_time_of(view, deed),
         whole=tuple(whole_of(one.offer)),
         columns=columns,
         lines=lines,

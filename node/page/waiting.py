@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from node.clients.reading_rights import Right
 from node.inspection.view import View as Store
-from node.page.approvals_view import ProposalShown, proposals_of
+from node.page.approvals_view import LapseShown, ProposalShown, lapses_of, proposals_of
 from node.page.details_view import changes_to_approve
 from node.page.proposed_lists import WaitingList, lists_that_wait
 from node.page.sources import Sources
@@ -15,7 +15,7 @@ from node.page.views import Reader
 class Waiting:
     """acts, lists: that the reader can approve. changes: how many of settlement details.
 
-    others, other_lists: those that a colleague has to approve.
+    others, other_lists: those that a colleague has to approve. lapses: the reader's that were not sent.
     """
 
     acts: tuple[ProposalShown, ...] = ()
@@ -23,6 +23,7 @@ class Waiting:
     changes: int = 0
     others: tuple[ProposalShown, ...] = ()
     other_lists: tuple[WaitingList, ...] = ()
+    lapses: tuple[LapseShown, ...] = ()
 
 
 async def waiting_for(sources: Sources, reader: Reader) -> Waiting:
@@ -44,6 +45,7 @@ async def waiting_for(sources: Sources, reader: Reader) -> Waiting:
             changes=changes_to_approve(store, reader) if may_approve else 0,
             others=tuple(one for one in acts if not one.can_answer),
             other_lists=tuple(one for one in lists if not (may_approve and one.can_answer)),
+            lapses=lapses_of(store, reader, now),
         )
 
     return await sources.ask(question)

@@ -26,7 +26,7 @@ from node.store.sqlite_rows import ROWID_MAX, Hole, Leaf, Row, index_entries, is
 # Rows are never deleted from these: a missing number is a lost row, and what lies on a page to which no way
 # leads was not given up. Rows of the others come and go.
 LASTING = ("raw", "submission", "delivery", "unwritten", "refused", "sealed_day")
-PASSING = ("part", "outbox", *TABLES, "set_aside")
+PASSING = ("part", "outbox", *TABLES, "set_aside", "lapsed_approval")
 KEPT_SETTINGS = ("network", FOLDER, *SETTINGS)
 SPANS_MAX = 1_000
 NAMED_MAX = 1_000

@@ -243,12 +243,16 @@ def _find_attestations(connection: sqlite3.Connection) -> None:
 
 
 def _add_set_aside(connection: sqlite3.Connection) -> None:
-    """Work that fails is kept for a retry."""
+    """Work that fails is kept for a retry, and approvals that lapse are noted."""
     connection.execute(
         "CREATE TABLE set_aside (id TEXT PRIMARY KEY, kind TEXT NOT NULL, key TEXT NOT NULL,"
         " subject TEXT NOT NULL, institution TEXT NOT NULL, trade TEXT NOT NULL, client TEXT NOT NULL,"
         " source TEXT NOT NULL, position INTEGER, detail TEXT NOT NULL, error TEXT NOT NULL,"
         " reason TEXT NOT NULL, noted INTEGER NOT NULL, state TEXT NOT NULL) STRICT"
+    )
+    connection.execute(
+        "CREATE TABLE lapsed_approval (institution TEXT NOT NULL, proposal TEXT NOT NULL,"
+        " UNIQUE (institution, proposal)) STRICT"
     )
 
 

@@ -424,3 +424,10 @@ CREATE TABLE IF NOT EXISTS set_aside (
     noted INTEGER NOT NULL,
     state TEXT NOT NULL
 ) STRICT;
+
+-- Approvals that this node took and did not carry out, because the trade had changed (node.desk.lapsed).
+CREATE TABLE IF NOT EXISTS lapsed_approval (
+    institution TEXT NOT NULL,
+    proposal TEXT NOT NULL,
+    UNIQUE (institution, proposal)
+) STRICT;
