@@ -173,7 +173,7 @@ def _files(settings: NodeSettings, folder: Path) -> Iterator[tuple[PurePosixPath
         yield PurePosixPath(path.name), path
     trees = {PurePosixPath(name): folder / name for name in FOLDERS}
     trees |= {PurePosixPath("keys"): settings.keys_folder}
-    trees |= {PurePosixPath("data", "fix"): settings.data_folder / "fix"}
+    trees |= {PurePosixPath("data", name): settings.data_folder / name for name in ("fix", "layouts")}
     for named in _named(settings):
         if named.is_relative_to(folder):
             trees.setdefault(PurePosixPath(named.relative_to(folder)), named)

@@ -29,15 +29,16 @@ def of_rows(complete: Complete, unnamed: str) -> Complete:
             document.setdefault("block", {}).setdefault("quantity", total(quantities))
         problems = complete(document)
         if document.get("reference") == unnamed:
-            document["reference"] = _name_of(document)
+            document["reference"] = generate_reference(document)
         return problems
 
     return completed
 
 
-def _name_of(document: Tree) -> str:
+def generate_reference(document: Tree, distinction: str = "") -> str:
+    """Return a reference that follows from what was traded. distinction: tells equal trades apart."""
     told = json.dumps([document.get(name) for name in _TELLING], sort_keys=True, default=_plain)
-    digest = hashlib.sha256(f"yakujo sheet 1\n{told}".encode()).digest()
+    digest = hashlib.sha256(f"yakujo sheet 1\n{told}{distinction}".encode()).digest()
     return f"S{base64.b32encode(digest).decode()}"[:NAME_CHARACTERS]
 
 

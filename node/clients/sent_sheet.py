@@ -1,9 +1,9 @@
-"""A list that staff sends on the page: the file as it came, behind the mapping by which it was understood.
+"""An upload as the node stores it: the previewed messages and the person's answers, followed by the file.
 
-    raw = packed(SheetHead(name="20 November.xlsx", mapping=...), file)
+    raw = packed(SheetHead(name="20 November.xlsx", trades=...), file)
     opened(raw) -> (head, file)      (None, raw) where it is something else
 
-The mapping travels with the file, so that what was sent is read again as its sender has seen it.
+Earlier releases stored a mapping in place of the messages, and such an upload is still read by it.
 """
 
 import hashlib
@@ -19,19 +19,29 @@ from adapters.mapping.rules import MappingFile
 _MARK: Final = b"\0yakujo sheet\n"
 
 
+class SheetTrade(BaseModel):
+    """messages: a canonical submission as JSON. in_percent: the file had its price in percent of the face."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    messages: str
+    in_percent: bool = False
+
+
 class SheetHead(BaseModel):
-    """name: of the file. mapping: as a mapping's file has it. told: what people say about its columns."""
+    """name: of the file. told: the answers to its questions. mapping: only from earlier releases."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     name: str
-    mapping: dict[str, Any]
+    mapping: dict[str, Any] = {}
     told: dict[str, str] = {}
+    trades: list[SheetTrade] = []
 
     @property
     def reading(self) -> str:
         """What the mapping is called: another one has another name."""
-        return f"sheet {hashlib.sha256(self.model_dump_json().encode()).hexdigest()}"
+        return f"sheet {hashlib.sha256(self.model_dump_json(exclude={'trades'}).encode()).hexdigest()}"
 
 
 def packed(head: SheetHead, file: bytes) -> bytes:
@@ -51,9 +61,18 @@ def opened(raw: bytes) -> tuple[SheetHead | None, bytes]:
 
 
 def digest_of_list(raw: bytes) -> str:
-    """SHA-256 of the file, by which evidence calls its messages; empty where `raw` is something else."""
+    """Return the SHA-256 of an upload's file; empty where `raw` is something else."""
     head, file = opened(raw)
     return hashlib.sha256(file).hexdigest() if head is not None else ""
+
+
+def source_of_list(raw: bytes) -> str:
+    """Return the digest from which an upload's sources follow; empty where `raw` is something else.
+
+    It covers the messages, because one file can be sent again with other answers.
+    """
+    head, file = opened(raw)
+    return hashlib.sha256(file if head.mapping else raw).hexdigest() if head is not None else ""
 
 
 class SheetReading:

@@ -18,10 +18,12 @@ from canonical.answer import Answer
 from canonical.encoding import canonical_bytes
 from canonical.message import Message
 from canonical.problems import Problem
+from canonical.settlement.quantity_type import KindStatement
 from node.clients.canonical_client import CanonicalClient
 from node.clients.client import Client
 from node.clients.list_trades import of_rows
-from node.clients.sent_sheet import SheetReading, opened
+from node.clients.security_kind import KIND
+from node.clients.sent_sheet import SheetReading, SheetTrade, opened
 from node.network.network_file import Network
 from node.setup.settings import ClientSettings
 
@@ -40,7 +42,7 @@ def written(messages: tuple[Message, ...]) -> bytes:
 
 
 class StaffClient(CanonicalClient):
-    """Speaks, and is told nothing. A list that it sends is read by the mapping that came with it."""
+    """Sends canonical messages and gets no answers. An earlier release's upload brings its own mapping."""
 
     @override
     def _load(self, provider_bic: str | None) -> None:
@@ -53,9 +55,21 @@ class StaffClient(CanonicalClient):
         head, file = opened(raw)
         if head is None:
             return super().decode(raw)
+        if not head.mapping:
+            return tuple(map(self._decode_trade, head.trades))
         name, sheet = head.reading, SheetReading(head.mapping)
         self._sheets = {name: sheet.mapping, **dict(islice(self._sheets.items(), SHEETS_MAX - 1))}
         return tuple(replace(one, message=name) for one in sheet.codec.decode(file))
+
+    def _decode_trade(self, trade: SheetTrade) -> Decoded:
+        [decoded] = super().decode(trade.messages.encode())
+        kind = {KIND: KindStatement.PERCENT_OF_FACE.value} if trade.in_percent else {}
+        return replace(decoded, fields={**decoded.fields, **kind})
+
+    @override
+    def echo(self, name: str, *parts: Decoded) -> dict[str, str]:
+        """Return the kind of security that an upload has stated, for the settlement instruction."""
+        return {KIND: str(parts[0].fields[KIND])} if parts and KIND in parts[0].fields else {}
 
     @override
     def mapping_name(self, native: str) -> str | None:

@@ -212,6 +212,6 @@ def _release_list(view: View, approval: Deed) -> _Release | None:
         return None
     found = proposed_list(view, institution, name)
     if found is None or not found.is_current:
-        return _Release((), is_sent=found is not None and found.look.is_sent)
-    arrival = approved_arrival(name, institution, approval.person, found.look.layout, found.look.raw)
+        return _Release((), is_sent=found is not None and found.preview.is_sent)
+    arrival = approved_arrival(name, institution, approval.person, found.preview.layout_id, found.preview.raw)
     return _Release((arrival,), is_sent=True)

@@ -1,6 +1,6 @@
-"""Sends a list that somebody has dropped onto the page and looked at.
+"""Sends an upload, if it still comes to the messages that the person has previewed.
 
-what: {"list": its name, "told": answers to its questions, "seen": the mark of what was looked at}.
+what: {"list": its name, "told": the answers to its questions, "seen": the digest of the preview}.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ from node.desk.gate import Dispatch, submit, wait_for_intake
 from node.desk.topic import Answer, Told, Tools
 from node.people.person import Person
 from node.sheets.kept import kept
-from node.sheets.look import Look, looked_at
+from node.sheets.preview import Preview, preview_upload
 from node.sheets.proposed import LIST, OF_MANY, proposal_text
 from node.sheets.sending import NAME_CHARACTERS, arrival_of
 
@@ -52,21 +52,23 @@ def _build_dispatch(tools: Tools, person: Person, what: Mapping[str, Any]) -> Di
     with tools.view() as view:
         if not speaks_here(view, rights.institution):
             return Told.FORBIDDEN
-        look = looked_at(view, rights.institution, given, told)
-        if not look.raw or look.mark != what["seen"]:
-            return Told.CHANGED
-        if not look.can_be_sent:
-            return Told.DONE if look.is_sent else Told.CHANGED
-        arrival = arrival_of(view, rights.institution, person.name, look.layout, look.raw)
+        preview = preview_upload(view, rights.institution, given, told)
+        if not preview.can_be_sent or preview.digest != what["seen"]:
+            return Told.DONE if preview.is_sent else Told.CHANGED
+        arrival = arrival_of(view, rights.institution, person.name, preview.layout_id, preview.raw)
     if arrival is None:
         return Told.DONE
     file = {"offer": sha256(given.file).hexdigest(), "words": given.name[:NAME_CHARACTERS]}
     record = deed_of(person, Did.ACTED, id=arrival.origin, trade=OF_MANY, position=0, act=LIST, **file)
-    return Dispatch((arrival,), record, partial(_build_proposal, record, look))
+    return Dispatch((arrival,), record, partial(_build_proposal, record, preview))
 
 
-def _build_proposal(record: Deed, look: Look) -> Deed:
+def _build_proposal(record: Deed, preview: Preview) -> Deed:
     """Propose the whole spreadsheet."""
-    effect = look.effect
-    proposed = {"id": f"propose:{OF_MANY}:0:{effect}", "offer": effect, "messages": proposal_text(look.raw)}
+    effect = preview.effect
+    proposed = {
+        "id": f"propose:{OF_MANY}:0:{effect}",
+        "offer": effect,
+        "messages": proposal_text(preview.raw),
+    }
     return record.model_copy(update={"did": Did.PROPOSED, **proposed})

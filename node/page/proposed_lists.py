@@ -16,12 +16,12 @@ from node.inspection.view import View as Store
 from node.page.approvals_view import answered
 from node.page.asking import Asking
 from node.page.guard import Form, Guard
-from node.page.sheets_view import LookShown, list_shown, look_shown
 from node.page.sources import Sources
+from node.page.upload_preview import PreviewPage, build_page
 from node.page.views import Reader, Shown, View
 from node.register.ledger_time import moment
-from node.sheets.mapping import ROWS_MAX
 from node.sheets.proposed import proposed_list, waiting_lists
+from node.trade_index.index import TradeIndex
 
 PATH: Final = "/lists"
 _ANSWERS: Final = frozenset(Told) - {Told.PROPOSED}
@@ -77,13 +77,13 @@ def routes(guard: Guard, asking: Asking | None) -> tuple[Route, ...]:
 async def _look(sources: Sources, call: Call, reader: Reader) -> Shown:
     name, institution = call.names["name"], reader.rights.institution
 
-    def question(store: Store, _: object) -> tuple[WaitingList, LookShown, bool] | None:
+    def question(store: Store, index: TradeIndex) -> tuple[WaitingList, PreviewPage, bool] | None:
         found, now = proposed_list(store, institution, name), sources.now()
         if found is None:
             return None
         named = _named(store, reader, found.deed, is_current=found.is_current)
         waits = any(one.id == name for one in waiting_lists(store, institution, now.date()))
-        return named, look_shown(store, found.look, now, ROWS_MAX), waits
+        return named, build_page(store, index, institution, found.preview, now), waits
 
     found = await sources.ask(question)
     if found is None:
@@ -92,7 +92,7 @@ async def _look(sources: Sources, call: Call, reader: Reader) -> Shown:
     told = call.asked.get("answered", "")
     if told not in _ANSWERS:
         told = "" if waits else "before"
-    return list_shown(page, proposal.name, proposal=proposal, answered=told)
+    return page.show(proposal=proposal, answered=told)
 
 
 async def _answer(asking: Asking | None, call: Call, reader: Reader, form: Form) -> Reply:

@@ -1,228 +1,139 @@
-"""Lists of trades that a reader sends: dropped or typed, looked at row by row, and then sent."""
+"""Send: a reader uploads or types trades, confirms their layout, sees the preview, and sends them."""
 
 import asyncio
-import re
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
-from datetime import date, datetime
-from decimal import Decimal
 from functools import partial
 from http import HTTPStatus
-from typing import Any, Final
-from urllib.parse import urlencode
-from zoneinfo import ZoneInfo
+from typing import Final
 
 from adapters.links.http.call import FORM, Call, Reply, Route
-from adapters.mapping.typed import plain_number
-from canonical.amounts import plain
-from canonical.diagnosis.written import grouped
-from canonical.message import Role
 from node.clients.reading_rights import Right
 from node.desk.topic import Told
 from node.inspection.view import View as Store
-from node.mappings.meanings import FUND
-from node.mappings.names import NAMES
-from node.overview.mistakes import NO_FIELDS
 from node.page.asking import Asking
 from node.page.guard import Form, Guard
+from node.page.showing import sayings
 from node.page.sources import Sources
+from node.page.upload_preview import PreviewPage, build_page
 from node.page.uploads import MULTIPART, file_in
 from node.page.views import Reader, Shown, View
-from node.sheets.columns import COLUMN, PARTY
-from node.sheets.japanese import mistake
-from node.sheets.kept import discard_sent, keep, kept
-from node.sheets.look import OF, List, Look, looked_at
-from node.sheets.mapping import BYTES_MAX, ROWS_MAX
-from node.sheets.rows import Cell, Trade
+from node.sheets.changes import Outcome
+from node.sheets.kept import discard_sent, keep, kept, load_answers, save_answers
+from node.sheets.limits import BYTES_MAX, ROWS_MAX
+from node.sheets.meanings import label_of
+from node.sheets.preview import Preview, Upload, preview_upload
+from node.sheets.questions import Scope
+from node.sheets.saved_layouts import LayoutFolder, SavedLayout, answers_to_save
+from node.sheets.template import COLUMNS, write_template
 from node.sheets.typed import typed_list
+from node.trade_index.index import TradeIndex
 
 PATH: Final = "/send"
-SHOWN_MAX: Final = 200  # trades; with what is wrong first
-_ORDER: Final = (
-    *("reference", "action", "earlier", "broker", "investor", "terms/trade_date", "terms/settlement_date"),
-    *("terms/side", "terms/instrument", "terms/instrument/isin", "block/price", "block/quantity", "currency"),
-    *("fund/account/code", "fund/quantity", "fund/gross", "fund/commission", "fund/consumption_tax"),
-    *("fund/accrued", "fund/net", "remarks"),
-)
-_TYPED: Final = (
-    *("terms/side", "terms/instrument", "block/price", "terms/trade_date", "terms/settlement_date"),
-    *("fund/account/code", "fund/quantity", "fund/commission", "fund/consumption_tax", "fund/net"),
-)
-
-
-@dataclass(frozen=True, slots=True)
-class ShownColumn:
-    """A used column. word: what it means, in words/. name: as the list has it. is_figure: numbers."""
-
-    to: str
-    place: str
-    word: str
-    name: str
-
-    @property
-    def is_shared(self) -> bool:
-        """Whether all rows of a trade say it alike."""
-        return not self.to.startswith(FUND)
-
-
-@dataclass(frozen=True, slots=True)
-class LookShown:
-    """A look at a list, as the page has it. trades: those that are shown. said: cells as text."""
-
-    look: Look
-    columns: tuple[ShownColumn, ...]
-    always: tuple[tuple[str, str], ...]
-    trades: tuple[Trade, ...]
-    securities: Mapping[str, str]
-    institutions: Mapping[str, str]
-    today: date
-
-    def said(self, cell: Cell) -> str:
-        """What was understood of a cell. A number keeps the minus by which the list tells a sale."""
-        said = self.shown(cell.value) or cell.text
-        is_number, has_minus = isinstance(cell.value, Decimal | dict), said.startswith("-")
-        loses_minus = is_number and not has_minus and plain_number(cell.text, "JPY").startswith("-")
-        return f"-{said}" if loses_minus else said
-
-    def shown(self, value: Any) -> str:
-        """A value as people read it."""
-        match value:
-            case {"amount": Decimal() as number} | {"value": Decimal() as number} | (Decimal() as number):
-                return grouped(plain(number))
-            case date():
-                return value.isoformat()
-            case str():
-                return self.securities.get(value) or self.institutions.get(value) or value
-        return ""
+_WORKBOOK: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
+_RESULTS: Final = frozenset((*Told, "too_large"))
+_ANSWERS_BYTES_MAX: Final = 256 * 1024
 
 
 def views(sources: Sources) -> tuple[View, ...]:
-    """Where lists are dropped, and where one is looked at."""
+    """Return the views: the upload form, the template workbook, and an upload's questions or preview."""
     return (
-        View(PATH, Right.ACT, partial(_begin, sources), tab="send"),
-        View(f"{PATH}/{{name}}", Right.ACT, partial(_look, sources)),
+        View(PATH, Right.ACT, _show_form, tab="send"),
+        View("/template.xlsx", Right.ACT, partial(_download_template, sources)),
+        View(f"{PATH}/{{name}}", Right.ACT, partial(_show_upload, sources)),
     )
 
 
 def routes(guard: Guard, sources: Sources, asking: Asking | None) -> tuple[Route, ...]:
-    """Where the forms lead. asking: None where no node hears."""
-    room = BYTES_MAX + 100_000  # for the other fields; what is too large is told as a look
+    """Return the routes of the forms. asking: None where the page runs without a node."""
+    room = BYTES_MAX + 100_000  # for the other fields; the preview reports a file that is too large
     return (
-        guard.act(PATH, Right.ACT, partial(_take, sources), room, bodies=(MULTIPART, FORM)),
+        guard.act(PATH, Right.ACT, partial(_receive, sources), room, bodies=(MULTIPART, FORM)),
+        guard.act(f"{PATH}/{{name}}/answers", Right.ACT, partial(_answer, sources), _ANSWERS_BYTES_MAX),
         guard.act(f"{PATH}/{{name}}/now", Right.ACT, partial(_send, sources, asking)),
     )
 
 
-async def _begin(sources: Sources, call: Call, reader: Reader) -> Shown:
-    """An empty table, with the columns that the reader's side needs."""
-    own = await sources.ask(lambda store, _: store.register.now.by_lei[reader.rights.institution].role)
-    other = Role.BROKER if own is Role.INVESTOR else Role.INVESTOR
-    columns = [_word(to) for to in (other.value, *_TYPED)]
-    values = {"is_empty": "empty" in call.asked, "columns": columns}
+async def _show_form(call: Call, _: Reader) -> Shown:
+    values = {"is_empty": "empty" in call.asked, "columns": [label_of(meaning) for meaning in COLUMNS]}
     return Shown("send.html", {**values, "bytes_max": BYTES_MAX // 1_000_000, "rows_max": ROWS_MAX})
 
 
-async def _take(sources: Sources, call: Call, reader: Reader, form: Form) -> Reply:
-    """Keep what was dropped or typed, and show what it says."""
+async def _download_template(sources: Sources, _: Call, reader: Reader) -> Reply:
+    institution, say = reader.rights.institution, sayings(reader.language)
+    workbook = await sources.ask(lambda store, _: write_template(store.register.now, institution, say))
+    headers = {"Content-Disposition": 'attachment; filename="trades.xlsx"'}
+    return Reply(HTTPStatus.OK, workbook, _WORKBOOK, headers)
+
+
+async def _receive(sources: Sources, call: Call, reader: Reader, form: Form) -> Reply:
     found = file_in(call)
-    given = List(found.file or "", found.content) if found else typed_list(form.get("lines", ""))
-    if given is None:
-        return _to(f"{PATH}?empty=1")
-    return _to(f"{PATH}/{keep(sources.settings.data_folder, reader.rights.institution, given)}")
+    upload = Upload(found.file or "", found.content) if found else typed_list(form.get("lines", ""))
+    if upload is None:
+        return _redirect(f"{PATH}?empty=1")
+    return _redirect(f"{PATH}/{keep(sources.settings.data_folder, reader.rights.institution, upload)}")
 
 
-def _to(place: str) -> Reply:
+def _redirect(place: str) -> Reply:
     return Reply(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
 
 
-async def _look(sources: Sources, call: Call, reader: Reader) -> Shown:
+def _preview(store: Store, institution: str, name: str, more: Form | None = None) -> Preview | None:
+    """Read an upload with the answers given so far, and `more`; None where it is unknown or has expired."""
+    folder = store.settings.data_folder
+    upload = kept(folder, institution, name)
+    if upload is None:
+        return None
+    answers = {**load_answers(folder, institution, name), **(more or {})}
+    return preview_upload(store, institution, upload, answers, LayoutFolder(folder, institution))
+
+
+async def _show_upload(sources: Sources, call: Call, reader: Reader) -> Shown:
     name, institution = call.names["name"], reader.rights.institution
-    given = await asyncio.to_thread(kept, sources.settings.data_folder, institution, name)
-    if given is None:
+
+    def build(store: Store, index: TradeIndex) -> PreviewPage | None:
+        preview = _preview(store, institution, name)
+        return build_page(store, index, institution, preview, sources.now()) if preview else None
+
+    page = await sources.ask(build)
+    if page is None:
         return Shown("no_list.html", status=HTTPStatus.NOT_FOUND)
-    told = _told(call.asked)
     sent = call.asked.get("sent", "")
-    key = ("list", institution, name, sent, *sorted(told.items()))
-    page = await sources.ask_together(
-        key, lambda store, _: look_shown(store, looked_at(store, institution, given, told), sources.now())
-    )
-    return list_shown(page, given.name, name=name, told=told, query=urlencode(told), sent=sent)
+    return page.show(name=name, sent=sent if sent in _RESULTS else "", shows_all="layout" in call.asked)
 
 
-def list_shown(page: LookShown, file: str, **values: object) -> Shown:
-    """The page of a list. values: what it can be sent or approved by."""
-    nothing: dict[str, object] = {
-        "name": "",
-        "told": {},
-        "query": "",
-        "sent": "",
-        "proposal": None,
-        "answered": "",
-    }
-    return Shown("list.html", {**nothing, **_NAMES, **values, "page": page, "file": file})
+async def _answer(sources: Sources, call: Call, reader: Reader, form: Form) -> Reply:
+    """Keep the answers for this file, and those about its layout for the firm's later files."""
+    name, institution, folder = call.names["name"], reader.rights.institution, sources.settings.data_folder
+
+    def save(store: Store, _: TradeIndex) -> None:
+        preview = _preview(store, institution, name, form)
+        if preview is None or preview.layout is None:
+            return
+        answers = {**load_answers(folder, institution, name), **preview.form.answers}
+        if form.get("confirm_all") == preview.changes_digest:
+            answers |= _confirm_all(preview)
+        save_answers(folder, institution, name, answers)
+        confirmed = {"file": preview.upload.name, "person": reader.name, "at": sources.now()}
+        layout = SavedLayout(id=preview.layout_id, answers=answers_to_save(preview.form), **confirmed)
+        LayoutFolder(folder, institution).save(layout)
+
+    await sources.ask(save)
+    return _redirect(f"{PATH}/{name}")
 
 
-def _told(asked: Mapping[str, str]) -> dict[str, str]:
-    """The answers in an address, and what the reader has said of one column, whatever it means otherwise."""
-    told = {to: text for to, text in asked.items() if text and (to in NAMES or to.startswith(PARTY))}
-    if (place := asked.get("column")) is not None and asked.get("means") in NAMES:
-        told = {to: text for to, text in told.items() if text != f"{COLUMN}{place}"}
-        told[asked["means"]] = f"{COLUMN}{place}"
-    return told
-
-
-def look_shown(store: Store, look: Look, at: datetime, shown_max: int = SHOWN_MAX) -> LookShown:
-    """A look as the page has it. shown_max: so many trades."""
-    today, network = at.astimezone(ZoneInfo(store.network.time_zone)).date(), store.register.now
-    shown = LookShown(
-        look,
-        tuple(_columns(look)),
-        (),
-        tuple(sorted(look.trades, key=lambda trade: not trade.is_wrong)[:shown_max]),
-        {one.isin: f"{one.japan_code or one.isin} {one.name}".strip() for one in network.securities},
-        {one.lei: one.name for one in network.institutions},
-        today,
-    )
-    always = tuple((_word(to), shown.shown(text)) for to, text in look.always.items() if to in NAMES)
-    return replace(shown, always=always)
-
-
-def _columns(look: Look) -> Iterator[ShownColumn]:
-    """Each column once, in the order in which people read a trade."""
-    places: dict[str, ShownColumn] = {}
-    for to, column in look.columns.items():
-        places.setdefault(column.place, ShownColumn(to, column.place, _word(to), column.name))
-    yield from sorted(places.values(), key=lambda one: _place(one.to))
-
-
-def _place(to: str) -> tuple[bool, int]:
-    """Where a column stands: what is about the whole trade before what is about its funds."""
-    return to.startswith(FUND), _ORDER.index(to) if to in _ORDER else len(_ORDER)
-
-
-def _word(to: str) -> str:
-    """The name in words/ of what a column can mean."""
-    return "means_" + re.sub(r"\W+", "_", to.partition(OF)[0]).strip("_")
-
-
-_NAMES: Final = {
-    "word_of": _word,
-    "party": PARTY,
-    "meanings": _ORDER,
-    "mistake": mistake,
-    "no_columns": NO_FIELDS,
-}
+def _confirm_all(preview: Preview) -> dict[str, str]:
+    """Answer each open question about a replacement or a cancellation with yes."""
+    first = {one.key: one.options[0].value for one in preview.form.open if one.scope is Scope.CHANGE}
+    return {key: value for key, value in first.items() if value in (Outcome.REPLACE, Outcome.CANCEL)}
 
 
 async def _send(sources: Sources, asking: Asking | None, call: Call, reader: Reader, form: Form) -> Reply:
-    """Send it, and show the list again, with what has become of it."""
-    name, told = call.names["name"], _told(call.asked)
-    said = Told.LATER
-    if asking is not None:
-        what = {"list": name, "told": told, "seen": form.get("seen", "")}
-        said, more = await asking.ask(reader.person.name, "list", what)
-        upload = sources.settings.data_folder, reader.rights.institution, name
-        await asyncio.to_thread(discard_sent, *upload, form.get("seen", ""))
-        if more.get("too_large"):
-            return _to(f"{PATH}/{name}?{urlencode({**told, 'sent': 'too_large'})}")
-    return _to(f"{PATH}/{name}?{urlencode({**told, 'sent': said})}")
+    """Ask the node to send what the reader has seen, and show the upload again with the result."""
+    name, institution, seen = call.names["name"], reader.rights.institution, form.get("seen", "")
+    preview = await sources.ask(lambda store, _: _preview(store, institution, name))
+    result: str = Told.CHANGED if preview is None else Told.LATER
+    if asking is not None and preview is not None:
+        request = {"list": name, "told": preview.form.answers, "seen": seen}
+        result, more = await asking.ask(reader.person.name, "list", request)
+        await asyncio.to_thread(discard_sent, sources.settings.data_folder, institution, name, seen)
+        result = "too_large" if more.get("too_large") else result
+    return _redirect(f"{PATH}/{name}?sent={result}")

@@ -1,20 +1,15 @@
-"""What is wrong with a list, in Japanese: by the rule that was broken, and by what stands where.
-
-Whoever sends a spreadsheet mends it there, so that each sentence speaks of cells, rows and sheets.
-"""
+"""Japanese texts for the problems that the file reader and the canonical layout find in an upload."""
 
 from typing import Final
 
 from canonical.problems import Problem, Rule
 from node.overview.mistakes import mistake as found
 from node.overview.mistakes import of_units, parts_of
-from node.sheets.mapping import BYTES_MAX, ROWS_MAX
+from node.sheets.limits import BYTES_MAX, ROWS_MAX
 
 _FILE, _ROW = "file", "row"
 _LINE_UNCLEAR: Final = "どの約定の行か判断できません。行を修正するか、不要な行であれば削除してください。"
 _OF_ROWS: Final = {
-    Rule.STRUCTURE: "同じ約定のほかの行と値が異なります。どちらかを修正してください。",
-    Rule.UNKNOWN_FIELD: "不明な列です。",
     Rule.SUM: "各ファンドの数量の合計と合いません。",
     Rule.NOT_ALLOWED: "この約定は、今は一覧から送信できません。約定の画面で状況をご確認ください。",
 }
@@ -28,8 +23,6 @@ _OF_FILE: Final = {
     Rule.STRUCTURE: (
         "約定の一覧を特定できません。列名の行と約定の行があるシートを1枚だけ、表示した状態で保存してください。"
     ),
-    Rule.SUM: "行数が、ファイルに書かれた件数と合いません。欠けている行がないかご確認ください。",
-    Rule.UNSUPPORTED: "千単位などの数値は端数が失われるため、使えません。すべての桁を入力してください。",
 }
 
 
@@ -43,8 +36,6 @@ def mistake(problem: Problem) -> str:
         return _LINE_UNCLEAR if is_of_line else _OF_FILE[rule]
     if problem.field == _ROW and rule is Rule.STRUCTURE:
         return '列の数が列名と合わないか、引用符（"）が正しく閉じられていません。'
-    if problem.field == _ROW and rule is Rule.OUT_OF_RANGE:
-        return "買いと売りの行が混在しています。売買区分の列を追加してください。"
     is_net = "net" in parts_of(problem)
     if is_net and rule is Rule.UNSUPPORTED:
         return "1ファンドの金額は、すべて同じ通貨で入力してください。"

@@ -5,11 +5,12 @@ then reads the rows from the store, which purges them with their day.
 """
 
 import hashlib
+import json
 import os
 import re
 import sqlite3
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import closing, suppress
 from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
@@ -21,13 +22,14 @@ from node.base.private_file import write_private
 from node.casework.deed import Did, deeds
 from node.clients.sent_sheet import SheetHead, opened, packed
 from node.clients.staff import staff_name
-from node.sheets.look import List
+from node.sheets.preview import Upload
 from node.sheets.proposed import OF_MANY, proposal_bytes
 from node.store.store import STORE_FILE, each, read_store
 
 FOLDER: Final = "lists"
 KEPT_SECONDS: Final = 86_400
 FILES_MAX: Final = 50  # of an institution
+_ANSWERS: Final = ".answers"
 _DIGEST: Final = re.compile(r"[0-9a-f]{64}")
 _SENT: Final = (
     "SELECT bytes FROM raw WHERE client = ? AND origin >= 'list:' AND origin < 'list;' AND origin LIKE ?"
@@ -37,20 +39,35 @@ _SENT: Final = (
 log = structlog.get_logger(__name__)
 
 
-def keep(data_folder: Path, institution: str, given: List) -> str:
+def keep(data_folder: Path, institution: str, given: Upload) -> str:
     """Save an upload, and return the name by which `kept` finds it. The oldest beyond the limit go."""
     folder = data_folder / FOLDER / institution
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     content = _pack(given)
     name = _digest(content)
     write_private(folder / name, content)
-    others = sorted((path for path in folder.iterdir() if path.name != name), key=_age)
+    (folder / name).with_suffix(_ANSWERS).unlink(missing_ok=True)
+    others = sorted((path for path in folder.iterdir() if path.name != name and not path.suffix), key=_age)
     for path in others[FILES_MAX - 1 :]:
         path.unlink(missing_ok=True)
+        path.with_suffix(_ANSWERS).unlink(missing_ok=True)
     return name
 
 
-def kept(data_folder: Path, institution: str, name: str) -> List | None:
+def load_answers(data_folder: Path, institution: str, name: str) -> dict[str, str]:
+    """Return the answers that were given for an upload that `kept` has found."""
+    path = data_folder / FOLDER / institution / f"{name}{_ANSWERS}"
+    with suppress(FileNotFoundError):
+        return dict(json.loads(path.read_bytes()))
+    return {}
+
+
+def save_answers(data_folder: Path, institution: str, name: str, answers: Mapping[str, str]) -> None:
+    """Save the answers for an upload that `kept` has found. They expire as uploads do."""
+    write_private(data_folder / FOLDER / institution / f"{name}{_ANSWERS}", json.dumps(answers).encode())
+
+
+def kept(data_folder: Path, institution: str, name: str) -> Upload | None:
     """Return an institution's upload; None where it is unknown, expired or destroyed."""
     path = data_folder / FOLDER / institution / name
     if not _DIGEST.fullmatch(name) or _age(path) > KEPT_SECONDS:
@@ -59,13 +76,13 @@ def kept(data_folder: Path, institution: str, name: str) -> List | None:
         content, day = path.read_bytes(), datetime.fromtimestamp(path.stat().st_mtime, UTC).date()
         head, file = opened(content)
         if head is not None:
-            return List(head.name, file, day)
+            return Upload(head.name, file, day)
         return _find_stored(data_folder, institution, content.decode(errors="replace"), day)
     return None
 
 
 def discard_sent(data_folder: Path, institution: str, name: str, mark: str) -> None:
-    """Delete an upload's contents if the store has them. mark: the `Look.mark` of what was sent."""
+    """Delete an upload's contents if the store has them. mark: the `Preview.digest` of what was sent."""
     given = kept(data_folder, institution, name)
     if given is None or given.day is None or _find_stored(data_folder, institution, mark, given.day) != given:
         return
@@ -88,14 +105,14 @@ def delete_uploads(data_folder: Path, institution: str) -> None:
         _delete(path)
 
 
-def _find_stored(data_folder: Path, institution: str, mark: str, day: date) -> List | None:
+def _find_stored(data_folder: Path, institution: str, mark: str, day: date) -> Upload | None:
     """Read a sent or proposed spreadsheet from the store. day: of its upload."""
     if not _DIGEST.fullmatch(mark):
         return None
     with closing(read_store(data_folder / STORE_FILE)) as connection:
         candidates = _stored_candidates(connection, institution, mark, day)
         head, file = opened(next((raw for raw in candidates if _digest(raw) == mark), b""))
-    return List(head.name, file, day) if head is not None else None
+    return Upload(head.name, file, day) if head is not None else None
 
 
 def _stored_candidates(
@@ -117,8 +134,8 @@ def _delete(path: Path, older_than: float | None = None) -> None:
         log.error("an uploaded spreadsheet cannot be deleted", file=str(path), reason=error.strerror)  # noqa: TRY400 - the cause is known
 
 
-def _pack(given: List) -> bytes:
-    return packed(SheetHead(name=given.name, mapping={}), given.file)
+def _pack(given: Upload) -> bytes:
+    return packed(SheetHead(name=given.name), given.file)
 
 
 def _digest(content: bytes) -> str:

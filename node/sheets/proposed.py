@@ -10,7 +10,7 @@ A proposal is a deed (node.casework.deed), so that colleagues at all SPs of the 
 import base64
 import binascii
 import zlib
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from datetime import date, timedelta
 from typing import Final, NamedTuple
 
@@ -19,8 +19,8 @@ from node.casework.deed import Deed, Did, answer_to, deeds
 from node.clients.sent_sheet import opened
 from node.inspection.view import View
 from node.register.ledger_time import moment
-from node.sheets.look import List, Look, looked_at
-from node.sheets.mapping import BYTES_MAX
+from node.sheets.limits import BYTES_MAX
+from node.sheets.preview import Preview, Upload, preview_upload
 
 LIST: Final = "list"
 """What kind of act it is to send one."""
@@ -29,17 +29,15 @@ OF_MANY: Final = "-"
 
 
 class ProposedList(NamedTuple):
-    """given, told: as its author has dropped it, and answered its questions. look: what it says now."""
+    """A proposed upload. preview: what it would send now, with its author's answers."""
 
     deed: Deed
-    given: List
-    told: Mapping[str, str]
-    look: Look
+    preview: Preview
 
     @property
     def is_current(self) -> bool:
         """Whether it would still send what its author has seen."""
-        return self.look.can_be_sent and self.look.effect == self.deed.offer
+        return self.preview.can_be_sent and self.preview.effect == self.deed.offer
 
 
 def proposal_text(raw: bytes) -> str:
@@ -64,8 +62,8 @@ def proposed_list(view: View, institution: str, proposal: str) -> ProposedList |
     head, file = opened(proposal_bytes(deed.messages)) if deed is not None else (None, b"")
     if deed is None or head is None:
         return None
-    given = List(head.name, file, moment(deed.at).date())
-    return ProposedList(deed, given, head.told, looked_at(view, institution, given, head.told))
+    given = Upload(head.name, file, moment(deed.at).date())
+    return ProposedList(deed, preview_upload(view, institution, given, head.told))
 
 
 def proposal_bytes(text: str) -> bytes:

@@ -1,183 +1,303 @@
-"""The rows of a list that is ready to be sent, as the node will read them."""
+"""Reads the cells of an upload's trade rows into values. A cell that cannot be read gets a finding."""
 
-from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from enum import StrEnum
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from datetime import date
+from decimal import Decimal
+from functools import cached_property
 from typing import Any, Final
 
-from pydantic import TypeAdapter
-
-from adapters.format import Decoded, Fields
-from adapters.mapping.parts import gather
-from adapters.mapping.read import LINE
-from canonical.message import Cancellation, Message
-from canonical.problems import Problem, Rule
-from canonical.submission import Submission
-from node.clients.code_lookup import Directory
-from node.clients.parsing import Parser, Ready, sources_in
-from node.clients.staff import StaffClient, staff_client
-from node.inbound.steps.restating import restated
-from node.inbound.steps.standing_details import with_standing_details
-from node.inspection.view import View
-from node.replica.application import entries_archived
-from node.sheets.mapping import ROWS
-from node.sheets.meanings import SIDE
-from node.sheets.sides import BY_SIGN
-from node.store.store import each
-
-_REFUSED: Final = "SELECT problems FROM refused WHERE reference = ? AND source = ? AND client = ? ORDER BY at"
-_PROBLEMS: Final = TypeAdapter(tuple[Problem, ...])
-_WANTED: Final = frozenset(("allocations", "funds", "reference", "broker", "investor", "terms", "block"))
-_WHOLE: Final = "block.quantity"
-_BOTH_SIDES: Final = Problem(
-    field="row",
-    path="terms.side",
-    rule=Rule.OUT_OF_RANGE,
-    text="some rows of this trade buy and some sell: add a column that says which",
+from adapters.formats.delimited.grid import GridCell, GridRow
+from adapters.layout import Column
+from adapters.mapping.typed import market_code, standard_code
+from canonical.message import Role
+from canonical.problems import shortened
+from node.mappings.actions import actions_in
+from node.mappings.hints import find_cancel_word, find_format_hints
+from node.mappings.meanings import ACTION, BUY, COUNTERPARTY, CURRENCY, EARLIER, SECURITY, SELL
+from node.sheets.currencies import currency_of
+from node.sheets.findings import Finding
+from node.sheets.known import NameCheck
+from node.sheets.layout import Layout
+from node.sheets.meanings import (
+    ACCOUNT,
+    ALLOCATION_ID,
+    AMOUNTS,
+    BLOCK_QUANTITY,
+    FEES,
+    ORDER,
+    PRICE,
+    QUANTITY,
+    REFERENCE,
+    REMARKS,
+    SECURITY_NAME,
+    SETTLEMENT_DATE,
+    SIDE,
+    TRADE_DATE,
+    VENUE,
+    is_numeric,
+    is_quantity,
 )
+from node.sheets.questions import Option, Question, Scope, options_of
+from node.sheets.selection import CANCEL, SKIP
+from node.sheets.values import is_blank, read_date, read_number
+
+NEW, AMEND = "new", "amend"
+_SIDES: Final = {**dict.fromkeys(BUY, "buy"), **dict.fromkeys(SELL, "sell")}
+_ACTIONS: Final = {"": NEW, "NEW": NEW, "新規": NEW, "AMEND": AMEND, "CORRECT": AMEND, "訂正": AMEND}
+_VENUES: Final = {
+    "東証": "XTKS",
+    "東京": "XTKS",
+    "TSE": "XTKS",
+    "名証": "XNGO",
+    "福証": "XFKA",
+    "札証": "XSAP",
+}
 
 
-class News(StrEnum):
-    """What sending a trade does."""
+@dataclass(slots=True)
+class Row:
+    """A trade row. values: by meaning; an empty or unreadable cell has none. Amounts keep their sign."""
 
-    NEW = "new"
-    SAME = "same"  # it was sent before, and is not sent again
-    CHANGED = "changed"  # it replaces or cancels what was sent before
-    WRONG = "wrong"  # it cannot be sent
-
-
-@dataclass(frozen=True, slots=True)
-class Cell:
-    """text: as it stands in the list. value: what was understood; None where nothing was."""
-
-    text: str = ""
-    value: Any = None
-    problems: tuple[Problem, ...] = ()
-
-
-@dataclass(frozen=True, slots=True)
-class Line:
-    """A row. cells: by the columns' places. problems: that stand at none of them."""
-
-    number: int
-    cells: Mapping[str, Cell]
-    problems: tuple[Problem, ...] = ()
-
-
-@dataclass(frozen=True, slots=True)
-class Trade:
-    """The rows that are one trade. refused: why it was, when it was sent before.
-
-    messages: what is sent; none where something is wrong, or nothing new.
-    """
-
-    news: News
-    lines: tuple[Line, ...]
-    reference: str = ""
-    refused: tuple[Problem, ...] = ()
-    messages: tuple[Message, ...] = ()
+    source: GridRow
+    values: dict[str, Any] = field(default_factory=dict)
+    errors: list[Finding] = field(default_factory=list)
+    notes: list[Finding] = field(default_factory=list)
 
     @property
-    def is_wrong(self) -> bool:
-        """Whether it cannot be sent."""
-        return self.news is News.WRONG
+    def line(self) -> int:
+        """The number of the row in the file."""
+        return self.source.line
 
 
-def trades_in(view: View, institution: str, raw: bytes) -> tuple[tuple[Trade, ...], tuple[Problem, ...]]:
-    """The trades of a list; or why nothing of it can be read."""
-    network = view.register.now
-    contract = view.register.contracts.at(entries_archived(view.connection)).contract
-    parser = Parser(Directory(network), contract=lambda: contract)
-    client = staff_client(institution, network)
-    trades: list[Trade] = []
-    for decoded, source in sources_in(client, "", raw):
-        if not decoded.fields:
-            return (), decoded.problems
-        trades.append(_trade(view, parser, client, decoded, source))
-    return tuple(trades), ()
+class RowReader:
+    """Reads rows by one layout. Terms that no column has come from the titles, or from the person."""
 
+    def __init__(self, layout: Layout) -> None:
+        self._layout, self._known, self._form = layout, layout.known, layout.form
 
-def _trade(view: View, parser: Parser, client: StaffClient, decoded: Decoded, source: str) -> Trade:
-    name, parts = decoded.message, (decoded,)
-    checked = parser.check(client, name, parts, source)
-    [*items] = parser.item_of(client, name, parts, source, checked)
-    news, messages = News.WRONG, tuple[Message, ...]()
-    if not checked.problems and isinstance(items[0], Ready):
-        meant = _settling_by_the_book(view, parser, client, items[0].submission)
-        said = restated(view.connection, meant)
-        first = meant.messages[0]
-        is_new = said is meant and first.replaces is None and not isinstance(first, Cancellation)
-        news = News.SAME if said is None else News.NEW if is_new else News.CHANGED
-        messages = said.messages if said is not None else ()
-    lines = tuple(_lines(decoded, _understood(client, decoded, source), _to_mend(checked.problems)))
-    reference = checked.said.reference
-    refused = [
-        _PROBLEMS.validate_json(text)
-        for (text,) in each(view.connection, _REFUSED, reference, source, client.name)
-    ]
-    return Trade(news, lines, reference, refused[-1] if refused else (), messages)
+    def read(self, source: GridRow, *, cancels: bool) -> Row:
+        """Read one row. cancels: the person has said that it cancels a trade."""
+        row = Row(source)
+        for index, meaning in self._layout.meanings.items():
+            if (value := self._read_cell(row, index, meaning)) is not None:
+                repeats = meaning in row.values and meaning in FEES
+                row.values[meaning] = row.values[meaning] + value if repeats else value
+        self._read_security(row)
+        remarks = (source.cells[index].text for index in self._layout.columns.get(REMARKS, ()))
+        row.values[REMARKS] = " ".join(filter(None, remarks))
+        row.values[ACTION] = CANCEL if cancels else row.values.get(ACTION, NEW)
+        self._add_stated_terms(row)
+        self._apply_signs(row)
+        currency = currency_of(self._layout, source, row.values.get(SECURITY, ""))
+        if isinstance(currency, Finding):
+            row.errors.append(currency)
+        elif currency:
+            row.values[CURRENCY] = currency
+        return row
 
+    def _read_cell(self, row: Row, index: int, meaning: str) -> object:
+        cell = row.source.cells[index]
+        if is_numeric(meaning):
+            return self._read_number(row, index, meaning)
+        if is_blank(cell.text) or meaning not in (*self._readers, REFERENCE, EARLIER, ORDER, ALLOCATION_ID):
+            return None
+        code, read = self._readers.get(meaning, ("", str))
+        value = read(cell.text) if not cell.error else None
+        if not value:
+            row.errors.append(Finding("unreliable" if cell.error else code, row.line, index))
+        return value or None
 
-def _settling_by_the_book(view: View, parser: Parser, client: StaffClient, said: Submission) -> Submission:
-    """As it is sent: what was sent before has the details of the book, too."""
-    if not parser.all_fields_known:
-        return said
-    filled = with_standing_details(view.connection, said, client.institution.role)
-    return filled if isinstance(filled, Submission) else said
-
-
-def _to_mend(problems: Sequence[Problem]) -> tuple[Problem, ...]:
-    """Without what is wrong only because a quantity is: that of the whole trade, or a side by its sign."""
-    counted = [one for one in problems if one.path.endswith(".quantity")]
-    is_wrong = any(one.path != _WHOLE for one in counted)
-    told = (one for one in problems if not (is_wrong and one.path == _WHOLE and not one.value))
-    return tuple(
-        _BOTH_SIDES.model_copy(update={"line": one.line}) if _is_by_sign(one) else one
-        for one in told
-        if not (_is_by_sign(one) and counted)
-    )
-
-
-def _is_by_sign(problem: Problem) -> bool:
-    """Whether it is about a side that the signs of all rows of a trade tell."""
-    return problem.path == "terms.side" and problem.field.startswith(ROWS)
-
-
-def _understood(client: StaffClient, decoded: Decoded, source: str) -> dict[tuple[int | None, str], Any]:
-    """What was understood of each cell, by its line and column, and the side by the signs of all rows."""
-    given = client.given(None, source)
-    reading = gather(client.mapping(decoded.message), (decoded,), given, _WANTED, traced=True)
-    places = reading.places or {}
-    said = {(at.line, at.field): _value_at(reading.document, place) for place, at in places.items()}
-    return said | {(decoded.line, BY_SIGN): _value_at(reading.document, SIDE)}
-
-
-def _value_at(tree: Any, place: str) -> Any:
-    for name in place.split("/"):
-        tree = (
-            tree[int(name)] if isinstance(tree, list) else tree.get(name) if isinstance(tree, dict) else None
-        )
-    return tree
-
-
-def _lines(
-    decoded: Decoded, understood: Mapping[tuple[int | None, str], Any], problems: Sequence[Problem]
-) -> Iterator[Line]:
-    rows = decoded.fields.get(ROWS)
-    entries: list[Fields] = rows if isinstance(rows, list) else [decoded.fields]
-    told: dict[int, list[Problem]] = defaultdict(list)
-    numbers = {int(str(entry[LINE])) for entry in entries}
-    for problem in problems:
-        told[problem.line if problem.line in numbers else decoded.line or 0].append(problem)
-    for entry in entries:
-        number = int(str(entry[LINE]))
-        texts = {place: text for place, text in entry.items() if isinstance(text, str) and place != LINE}
-        own = told[number]
-        cells = {
-            place: Cell(text, understood.get((number, place)), tuple(p for p in own if p.field == place))
-            for place, text in texts.items()
+    @cached_property
+    def _readers(self) -> dict[str, tuple[str, Any]]:
+        """By meaning: the code of the error, and the function that reads a cell's text."""
+        return {
+            TRADE_DATE: ("bad_date", self._read_date),
+            SETTLEMENT_DATE: ("bad_date", self._read_date),
+            SIDE: ("bad_side", self._read_side),
+            ACTION: ("bad_action", self._read_action),
+            COUNTERPARTY: ("unknown_counterparty", self._read_counterparty),
+            ACCOUNT: ("unknown_fund", self._known.fund),
+            VENUE: ("unknown_venue", lambda text: _VENUES.get(text) or market_code(standard_code(text))),
         }
-        if (side := understood.get((number, BY_SIGN))) is not None:
-            cells[BY_SIGN] = Cell(value=side)
-        yield Line(number, cells, tuple(problem for problem in own if problem.field not in texts))
+
+    def _read_number(self, row: Row, index: int, meaning: str) -> Decimal | None:
+        cell = row.source.cells[index]
+        unit = self._layout.unit(index)
+        if is_blank(cell.text):
+            return Decimal(0) if cell.text and meaning in AMOUNTS else None
+        number = read_number(cell, self._layout.decimal_mark)
+        is_of_fund = meaning not in (PRICE, BLOCK_QUANTITY)
+        if cell.error or number is None or (number.currency and is_quantity(meaning)):
+            code = "unreliable" if cell.error else "bad_number"
+        elif cell.merged_from and is_of_fund:
+            code = "merged_amount"
+        elif (number.is_percent or _shows_percent(cell)) and not (is_quantity(meaning) and is_of_fund):
+            code = "percentage"
+        else:
+            return number.value * unit
+        row.errors.append(Finding(code, row.line, index))
+        return None
+
+    def _read_date(self, text: str) -> date | None:
+        return read_date(text, self._layout.date_order, self._layout.uploaded)
+
+    def _read_side(self, text: str) -> str:
+        question = Question("side_code", shortened(text), options_of("side", "buy", "sell"), evidence=text)
+        return _SIDES.get(text.upper()) or self._form.ask(question)
+
+    def _read_action(self, text: str) -> str:
+        if text.upper() in _ACTIONS:
+            return _ACTIONS[text.upper()]
+        codes = self._action_codes
+        is_cancel = text in codes.cancel or find_cancel_word(text)
+        proposed = CANCEL if is_cancel else AMEND if text in codes.amend else NEW
+        options = options_of("action", NEW, AMEND, CANCEL)
+        return self._form.ask(
+            Question("action_code", shortened(text), options, proposed=proposed, evidence=text)
+        )
+
+    @cached_property
+    def _action_codes(self) -> Any:
+        [column] = (one for one in self._layout.table.columns if one.index == self._layout.column(ACTION))
+        return actions_in(Column("", column.name, column.values))
+
+    def _read_counterparty(self, text: str) -> str:
+        if lei := self._known.party(text):
+            return lei
+        proposed = self._known.similar_party(text)
+        return self._form.ask(
+            Question("party", shortened(text), self._partners, proposed=proposed, evidence=text)
+        )
+
+    @cached_property
+    def _partners(self) -> tuple[Option, ...]:
+        return tuple(Option(one.lei, "", one.name) for one in self._known.partners)
+
+    def _read_security(self, row: Row) -> None:
+        """Identify the security by the first code, and check every other code and name against it."""
+        columns, cells = self._layout.columns, row.source.cells
+        codes = [index for index in columns.get(SECURITY, ()) if not is_blank(cells[index].text)]
+        names = [(index, cells[index].text) for index in columns.get(SECURITY_NAME, ()) if cells[index].text]
+        if not codes and names:
+            codes = [names.pop(0)[0]]
+        for index in codes:
+            isin, name = self._known.split_security(cells[index].text)
+            names += [(index, name)] if name else []
+            if not isin:
+                row.errors.append(Finding("unknown_security", row.line, index))
+            elif row.values.setdefault(SECURITY, isin) != isin:
+                row.errors.append(self._security_finding("other_security", row, index))
+        for index, name in names if SECURITY in row.values else ():
+            check = self._known.compare_name(name, row.values[SECURITY])
+            if check is NameCheck.OTHER_SECURITY:
+                row.errors.append(self._security_finding("other_security", row, index))
+            elif check is NameCheck.DIFFERS:
+                self._confirm_name(row, index, name)
+            elif check is NameCheck.UNKNOWN:
+                row.notes.append(Finding("name_unchecked", row.line, index, {"name": shortened(name)}))
+
+    def _confirm_name(self, row: Row, index: int, name: str) -> None:
+        """Ask once whether an unfamiliar name belongs to the security of its code."""
+        security = self._known.describe_security(row.values[SECURITY])
+        subject, options = f"{shortened(name)} = {security}", options_of("name", "same", "other")
+        if self._form.ask(Question("security_name", subject, options)) == "other":
+            row.errors.append(self._security_finding("other_security", row, index))
+
+    def _security_finding(self, code: str, row: Row, index: int) -> Finding:
+        return Finding(
+            code, row.line, index, {"security": self._known.describe_security(row.values[SECURITY])}
+        )
+
+    def _add_stated_terms(self, row: Row) -> None:
+        """Add what holds for the whole file, and check the columns against what the titles state."""
+        for meaning, stated in self._stated.items():
+            index = self._layout.column(meaning)
+            if meaning not in row.values and len(stated) == 1 and not _has_error(row, index):
+                row.values[meaning] = stated[0]
+            elif stated and meaning in row.values and row.values[meaning] not in stated:
+                row.errors.append(Finding("contradicts_title", row.line, index))
+        for meaning, value in self._constants.items():
+            row.values.setdefault(meaning, value)
+
+    @cached_property
+    def _stated(self) -> dict[str, list[Any]]:
+        """The dates and counterparties that the titles state."""
+        notes, found = self._layout.notes, dict[str, list[Any]]()
+        for meaning in (TRADE_DATE, SETTLEMENT_DATE):
+            found[meaning] = [self._read_date(text) for note in notes for text in note.dates(meaning)]
+        firms = [name for note in notes for name in note.firms if not self._known.is_own_name(name)]
+        has_column = COUNTERPARTY in self._layout.columns
+        found[COUNTERPARTY] = list(map(self._known.party if has_column else self._read_counterparty, firms))
+        return {meaning: list(dict.fromkeys(filter(None, values))) for meaning, values in found.items()}
+
+    @cached_property
+    def _constants(self) -> dict[str, Any]:
+        """The terms that the file does not state, as the person gives them for this file."""
+        found: dict[str, Any] = {}
+        for meaning, question in self._missing_terms():
+            if answer := self._form.ask(question):
+                found[meaning] = answer if question.options else date.fromisoformat(answer)
+        if COUNTERPARTY not in self._layout.columns and len(self._partners) == 1:
+            found.setdefault(COUNTERPARTY, self._partners[0].value)
+        return found
+
+    def _missing_terms(self) -> Iterator[tuple[str, Question]]:
+        layout, known = self._layout, self._known
+        missing = {meaning for meaning, stated in self._stated.items() if len(stated) != 1} - {
+            *layout.columns
+        }
+        if TRADE_DATE in missing:
+            days = {self._read_date(text) for note in layout.notes for text in note.other_dates} - {None}
+            proposed = str(days.pop()) if len(days) == 1 else ""
+            yield TRADE_DATE, Question("trade_date", "", (), Scope.FILE, proposed)
+        states_settlement = any(note.dates(SETTLEMENT_DATE) for note in layout.notes)
+        if SETTLEMENT_DATE in missing and (states_settlement or not known.finds_settlement):
+            yield SETTLEMENT_DATE, Question("settlement_date", "", (), Scope.FILE)
+        has_firms = any(note.firms for note in layout.notes)
+        if COUNTERPARTY in missing and len(self._partners) != 1 and not (has_firms and self._form.open):
+            yield COUNTERPARTY, Question("counterparty", "", self._partners, Scope.FILE)
+        if SIDE not in layout.columns and not self._side_of_minus:
+            yield SIDE, Question("side", "", options_of("side", "buy", "sell"), Scope.FILE)
+        if known.own.role is Role.INVESTOR and ACCOUNT not in layout.columns and not layout.fund_columns:
+            funds = tuple(Option(code, "", code) for code in known.funds)
+            yield ACCOUNT, Question("fund", "", funds, Scope.FILE)
+
+    @cached_property
+    def _side_of_minus(self) -> str:
+        """The side that a negative quantity means; empty where the layout has no such quantities."""
+        layout = self._layout
+        columns = [index for index, meaning in layout.meanings.items() if is_quantity(meaning)]
+        cells = (row.cells[index] for row in layout.table.trade_rows for index in columns)
+        numbers = ((cell.text, read_number(cell, layout.decimal_mark)) for cell in cells)
+        example = next((text for text, number in numbers if number and number.value < 0), "")
+        question = Question("minus", "", options_of("minus", "sell", "buy", SKIP), example=example)
+        if not example and (SIDE in layout.columns or not self._form.known_answer(question)):
+            return ""
+        answer = self._form.ask(question) or "sell"
+        return "" if answer == SKIP else answer
+
+    def _apply_signs(self, row: Row) -> None:
+        """Take the side from the sign of the quantities, or check it against them, and drop the signs."""
+        minus = self._side_of_minus
+        for index, meaning in self._layout.meanings.items():
+            if not is_quantity(meaning) or not (quantity := row.values.get(meaning)):
+                continue
+            row.values[meaning] = abs(quantity)
+            side = minus if quantity < 0 else {"sell": "buy", "buy": "sell"}.get(minus)
+            if row.values[ACTION] == CANCEL and SIDE in row.values:
+                continue
+            if not minus and quantity < 0:
+                row.errors.append(Finding("negative", row.line, index))
+            elif minus and row.values.setdefault(SIDE, side) != side:
+                row.errors.append(Finding("sign_of_side", row.line, index))
+        if ACCOUNT in row.values and QUANTITY not in self._layout.columns and BLOCK_QUANTITY in row.values:
+            row.values[QUANTITY] = row.values[BLOCK_QUANTITY]
+
+
+def _shows_percent(cell: GridCell) -> bool:
+    return bool(cell.number_format) and find_format_hints(cell.number_format).is_percent
+
+
+def _has_error(row: Row, index: int | None) -> bool:
+    return index is not None and any(error.column == index for error in row.errors)

@@ -19,7 +19,7 @@ from page_people import let_in, person
 from page_views import sources_of
 from scene import Node, Scene, in_folder, running, until
 from test_acts import asking_of
-from test_sheets import pressed
+from test_sheets import pressed, previewed
 
 from adapters.links.http.call import Call
 from canonical.message import Cancellation
@@ -220,7 +220,7 @@ async def send_sheet(firm: Firm, kind: str, way: str, number: int, commission: s
     kept = await (
         browser.post("/send", lines=rows) if is_typed else browser.drop("/send", "a.csv", rows.encode())
     )
-    return (await pressed(browser, (await browser.get(kept.to)).text)).partition("sent=")[2]
+    return (await pressed(browser, await previewed(browser, kept.to))).partition("sent=")[2]
 
 
 @pytest.mark.parametrize(("kind", "way", "before", "after", "waits"), list(cases()))

@@ -5,7 +5,6 @@ from collections.abc import AsyncIterator, Iterator
 from contextlib import AsyncExitStack, contextmanager
 from dataclasses import replace
 from datetime import date
-from urllib.parse import urlencode
 
 import pytest
 import pytest_asyncio
@@ -24,6 +23,7 @@ from test_acts import asking_of
 from adapters.link import Arrival
 from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import StandingDetail
+from canonical.submission import SUBMISSION
 from canonical.trade import SettlementSide
 from node.desk.approving import resume
 from node.desk.desk import Desk
@@ -74,12 +74,41 @@ async def signed_in(page: Page, name: str) -> Browser:
     return browser
 
 
-async def pressed(browser: Browser, text: str) -> str:
-    """Press the button that sends the list; where that leads."""
-    [(path, seen)] = re.findall(
-        r'action="(/send/[^"]+/now[^"]*)".*?name="seen" value="(\w+)"', text, re.DOTALL
+async def confirmed(browser: Browser, place: str, **answers: str) -> str:
+    """Open an upload and confirm what is proposed; return the preview. answers: others, by their topic."""
+    text = (await browser.get(place)).text
+    if 'id="answers"' in text:
+        form = dict(
+            re.findall(
+                r'<select id="[^"]+" name="([^"]+)"(?:(?!</select>).)*?"([^"]*)" selected', text, re.DOTALL
+            )
+        )
+        for key in re.findall(r'<select id="[^"]+" name="([^"]+)"', text):
+            form[key] = answers.get(key.rpartition("-")[0], form.get(key, ""))
+        text = (await browser.get((await browser.post(f"{place}/answers", **form)).to)).text
+    return text
+
+
+async def decided(browser: Browser, text: str, choice: str) -> str:
+    """Press a button beside each trade that would change an earlier one; return the preview."""
+    for path, key in re.findall(
+        rf'class="decide"[^>]+action="([^"]+)".*?name="([^"]+)" value="{choice}"', text, re.DOTALL
+    ):
+        text = (await browser.get((await browser.post(path, **{key: choice})).to)).text
+    return text
+
+
+async def previewed(browser: Browser, place: str) -> str:
+    """Confirm the layout and every change; return the preview."""
+    return await decided(
+        browser, await decided(browser, await confirmed(browser, place), "replace"), "cancel"
     )
-    return (await browser.post(path.replace("&amp;", "&"), seen=seen)).to
+
+
+async def pressed(browser: Browser, text: str) -> str:
+    """Press the button that sends the upload; return where that leads."""
+    [(path, seen)] = re.findall(r'action="(/send/[^"]+/now)".*?name="seen" value="(\w+)"', text, re.DOTALL)
+    return (await browser.post(path, seen=seen)).to
 
 
 async def test_a_dropped_list_is_looked_at_and_sent_once(scene: Scene, pages: dict[str, Page]):
@@ -88,7 +117,7 @@ async def test_a_dropped_list_is_looked_at_and_sent_once(scene: Scene, pages: di
     dropped = await browser.drop(
         "/send", "20 November.csv", (HEADER + block("A0", order="T0")).encode("cp932")
     )
-    text = (await browser.get(dropped.to)).text
+    text = await previewed(browser, dropped.to)
     assert "20 November.csv" in text
     assert "7203 Toyota Motor" in text
     assert "56,910" in text
@@ -112,14 +141,14 @@ async def test_a_corrected_list_takes_the_place_of_the_one_before(scene: Scene, 
             await scene.sp1.arrives("broker", report("B1", order="T1"))
         rows = [block("A1", order="T1", commission=commission), *[block("A2", order="T2")] * number]
         dropped = await browser.drop("/send", "day.csv", (HEADER + "".join(rows)).encode())
-        text = (await browser.get(dropped.to)).text
-        assert ("corrects what was sent" in text) == bool(number)
+        text = await previewed(browser, dropped.to)
+        assert ("replaces a trade" in text) == bool(number)
         await pressed(browser, text)
         await scene.settled()
     assert "Nobody has to act" in (await browser.get("/trades/A1-2")).text
     again = HEADER + "".join(reversed(rows)) + "\r\n"
     dropped = await browser.drop("/send", "the same.csv", again.encode())
-    text = (await browser.get(dropped.to)).text
+    text = await previewed(browser, dropped.to)
     assert "/now" not in text
     assert "there is nothing to send" in text
 
@@ -127,7 +156,7 @@ async def test_a_corrected_list_takes_the_place_of_the_one_before(scene: Scene, 
 async def test_typed_lines_and_what_was_said_of_them_before(scene: Scene, pages: dict[str, Page]):
     """A broker's, whose client is called by a name of its own. The second list asks nothing."""
     browser = await signed_in(pages["sp1"], "sato")
-    asks = "Who is “Kawasaki”?"
+    asks = "Which counterparty is “Kawasaki”?"
     for number in range(2):
         head = "Client\tSide\tSecurity\tPrice\tTrade date\tSettlement date\tWhole quantity\tTax"
         row = f"Kawasaki\tbuy\t6758\t1{number}00\t2026-11-20\t2026-11-25\t300\t"
@@ -135,9 +164,7 @@ async def test_typed_lines_and_what_was_said_of_them_before(scene: Scene, pages:
         text = (await browser.get(typed.to)).text
         assert (asks in text) is not bool(number)
         if not number:
-            told = {"party Kawasaki": INVESTOR}
-            assert INVESTOR in text
-            text = (await browser.get(f"{typed.to}?{urlencode(told)}")).text
+            text = await confirmed(browser, typed.to, party=INVESTOR)
         assert "6758 Sony Group" in text
         await pressed(browser, text)
         await scene.settled()
@@ -160,12 +187,13 @@ async def test_a_list_is_for_those_who_may_act_for_the_institution(pages: dict[s
 async def test_nothing_is_sent_but_what_was_on_the_screen(scene: Scene, pages: dict[str, Page]):
     browser = await signed_in(pages["sp2"], "tanaka")
     dropped = await browser.drop("/send", "day.csv", (HEADER + block("A8")).encode())
-    text = (await browser.get(dropped.to)).text
+    text = await previewed(browser, dropped.to)
     assert (await browser.post(f"{dropped.to}/now", seen="0" * 64)).to.endswith("sent=changed")
-    named = text.replace(
-        "/now?", "/now?terms%2Fvenue=%3D%E5%82%99%E8%80%83&"
-    )  # as if another column were meant
-    assert (await pressed(browser, named)).endswith("sent=changed")
+    layout = (await browser.get(f"{dropped.to}?layout=1")).text
+    [venue] = re.findall(r'<label for="([^"]+)">[^\n]*市場', layout)
+    await browser.post(f"{dropped.to}/answers", **{venue: "ignored"})  # as in another window
+    assert (await pressed(browser, text)).endswith("sent=changed")
+    await browser.post(f"{dropped.to}/answers", **{venue: "terms/venue"})
     await scene.settled()
     assert "A8" not in str(scene.sp2.rows("SELECT submission FROM said"))
 
@@ -175,8 +203,8 @@ async def test_lists_are_typed_pasted_and_dropped_in_a_browser(pages: dict[str, 
     async with chromium() as browser, signed_in_to(browser, pages["sp2"], "tanaka") as tab:
         await tab.goto("/send")
         assert await barriers(tab) == []
-        await tab.get_by_label("Broker 1").focus()
-        for value in ("Broker", "buy", "7203", "2845.5", "2026-11-20", "2026-11-25"):
+        await tab.get_by_label("Counterparty 1").focus()
+        for value in ("Broker", "2026-11-20", "2026-11-25", "buy", "7203", "2845.5", "JPY"):
             await tab.keyboard.type(value)
             await tab.keyboard.press("Tab")
         await tab.evaluate(
@@ -190,8 +218,11 @@ async def test_lists_are_typed_pasted_and_dropped_in_a_browser(pages: dict[str, 
         )
         await expect(tab.get_by_label("Quantity 2")).to_have_value("10,000")
         await tab.locator("#typed button.main").press("Enter")
+        await expect(tab.get_by_role("button", name="Confirm and preview")).to_be_visible()
+        assert await barriers(tab) == []
+        await tab.get_by_role("button", name="Confirm and preview").press("Enter")
         await expect(tab.get_by_role("button", name="Send 1 trade")).to_be_visible()
-        await expect(tab.locator("tbody tr")).to_have_count(2)
+        await expect(tab.locator(".funds tbody tr")).to_have_count(2)
         assert await barriers(tab) == []
         await tab.goto("/send")
         await tab.evaluate(
@@ -203,6 +234,94 @@ async def test_lists_are_typed_pasted_and_dropped_in_a_browser(pages: dict[str, 
             HEADER + block("A7"),
         )
         await expect(tab.get_by_role("heading", name="day.csv")).to_be_visible()
+
+
+EXPORT = (
+    "Order ID,Block ID,Alloc ID,Status,PM,Trader,Order Date,Trade Date,Settle Date,Side,Ticker,ISIN,SEDOL,"
+    "Security Name,Order Qty,Filled Qty,Leaves Qty,Alloc Qty,Limit Price,Arrival Price,Avg Price,Ccy,FX Rate,"
+    "Account,Exec Broker,Comm Rate (bps),Commission,Tax,Gross Amount,Net Amount\n"
+    "9{n},BL{n},AL{n},Filled,Sato,Kim,11/19/2026,11/20/2026,11/25/2026,Sell,7203,JP3633400001,6900643,"
+    "TOYOTA,5000,1000,4000,1000,2860,2857,2800.5,JPY,1,F1,Broker,10,2800,280,2800500,2797420\n"
+)
+
+
+async def test_a_wide_export_takes_one_screen_and_the_next_two_clicks(scene: Scene, pages: dict[str, Page]):
+    async with chromium() as browser, signed_in_to(browser, pages["sp2"], "tanaka") as tab:
+        for number in (1, 2):
+            await tab.goto("/send")
+            file = {"name": "oms.csv", "mimeType": "text/csv", "buffer": EXPORT.format(n=number).encode()}
+            await tab.set_input_files("#file", file)
+            if number == 1:
+                await expect(tab.locator(".meanings select")).to_have_count(30)
+                await tab.get_by_role("button", name="Confirm and preview").click()
+            await expect(tab.locator(".totals")).to_contain_text("2,797,420")
+            await tab.get_by_role("button", name="Send 1 trade").click()
+            await expect(tab.get_by_role("status").first).to_contain_text("Sent.")
+            await scene.settled()
+            assert f'"reference":"BL{number}"' in str(scene.sp1.rows("SELECT submission FROM said"))
+        await tab.goto("/layouts")
+        assert await barriers(tab) == []
+        await tab.locator("section", has_text="oms.csv").get_by_role("button", name="Reset").click()
+        await expect(tab.get_by_role("heading", name="oms.csv")).to_have_count(0)
+
+
+async def test_an_earlier_trade_changes_only_after_its_own_confirmation(scene: Scene, pages: dict[str, Page]):
+    browser = await signed_in(pages["sp2"], "tanaka")
+
+    async def upload(rows: str) -> str:
+        await scene.settled()
+        return await confirmed(browser, (await browser.drop("/send", "c.csv", (HEADER + rows).encode())).to)
+
+    def said() -> list[tuple[str, str | None]]:
+        rows = scene.sp1.rows("SELECT submission FROM said WHERE submission GLOB '*[T\"]C1[-\"]*'")
+        firsts = [SUBMISSION.validate_json(text).messages[0] for (text,) in rows]
+        return [(one.reference, one.replaces or getattr(one, "cancels", None)) for one in firsts]
+
+    first, second, third = (block("C1", order="TC1", commission=one) for one in ("41000", "42000", "43000"))
+    await pressed(browser, await upload(first))
+    text = await upload(second)
+    assert "/now" not in text
+    assert re.findall(r'data-of="Commission"><span class="d">([\d,]+)', text) == ["41,000", "42,000"]
+    await pressed(browser, await decided(browser, text, "replace"))
+    await pressed(browser, await decided(browser, await upload(third), "new"))
+    assert "there is nothing to send" in await upload(third)
+    text = await upload(second.replace("新規", "取消"))
+    assert "/now" not in text
+    assert "42,000" in text
+    await pressed(browser, await decided(browser, text, "cancel"))
+    assert "there is nothing to send" in await upload(second.replace("新規", "取消"))
+    new, replacing, (separate, none), cancelling = said()
+    assert (new, replacing, cancelling) == (("C1", None), ("C1-2", "C1"), ("C1-3", "C1-2"))
+    assert (separate.startswith("C1"), none) == (False, None)
+
+
+async def test_a_price_is_compared_with_the_firms_own_trades_only(scene: Scene, pages: dict[str, Page]):
+    rows = "Code,Side,T/D,S/D,Fund,Quantity,Price\n7203,Sell,2026-11-19,2026-11-24,F2,700,{price}\n"
+
+    async def upload(name: str, price: int) -> tuple[Browser, str]:
+        browser = await signed_in(pages["sp2"], name)
+        dropped = await browser.drop("/send", "p.csv", rows.format(price=price).encode())
+        return browser, await confirmed(browser, dropped.to)
+
+    await pressed(*await upload("rival", 3111))
+    await scene.settled()
+    await pages["sp2"].look()
+    assert "recent trades in this security, about 3,111" in (await upload("rival", 31110))[1]
+    assert "3,111" not in (await upload("tanaka", 31110))[1]
+
+
+async def test_cash_says_that_the_amount_of_a_lone_purchase_is_not_known(
+    scene: Scene, pages: dict[str, Page]
+):
+    browser = await signed_in(pages["sp2"], "tanaka")
+    rows = b"Code,Side,Trade Date,Settle Date,Fund,Quantity,Price,Ccy\n"
+    rows += b"7203,Buy,2026-11-20,2026-11-27,F1,10,17.25,EUR\n"
+    await pressed(browser, await confirmed(browser, (await browser.drop("/send", "eur.csv", rows)).to))
+    await scene.settled()
+    await pages["sp2"].look()
+    assert re.search(
+        "The EUR amount for .* is not known yet", (await browser.get("/cash?day=2026-11-27")).text
+    )
 
 
 @contextmanager
@@ -222,7 +341,7 @@ async def sent_list(scene: Scene, browser: Browser, name: str, commission: str) 
     """Drop a list of one trade and send it; what has become of it."""
     rows = HEADER + block(name, order=f"T{name}", commission=commission)
     dropped = await browser.drop("/send", f"{name}.csv", rows.encode())
-    told = await pressed(browser, (await browser.get(dropped.to)).text)
+    told = await pressed(browser, await previewed(browser, dropped.to))
     await scene.settled()
     return told.partition("sent=")[2]
 
@@ -261,7 +380,7 @@ async def test_a_sent_or_proposed_list_is_shown_but_not_left_on_disk(scene: Scen
             rows = HEADER + block("PRIVATE", order="T44", commission=commission)
             dropped = await browser.drop("/send", "private.csv", rows.encode())
             file = scene.sp2.folder / "lists" / INVESTOR / dropped.to.rpartition("/")[2]
-            text = (await browser.get(dropped.to)).text
+            text = await previewed(browser, dropped.to)
             await browser.post(f"{dropped.to}/now", seen="0" * 64)
             assert b"PRIVATE" in file.read_bytes()
             for _ in range(2):
@@ -325,7 +444,7 @@ async def test_a_list_that_settles_by_the_book_is_not_sent_twice(scene: Scene, p
     browser = await signed_in(pages["sp2"], "tanaka")
     listed = (HEADER + block("A90", order="T90")).encode("cp932")
     dropped = await browser.drop("/send", "by the book.csv", listed)
-    await pressed(browser, (await browser.get(dropped.to)).text)
+    await pressed(browser, await previewed(browser, dropped.to))
     await scene.settled()
     dropped = await browser.drop("/send", "the same.csv", listed)
-    assert "there is nothing to send" in (await browser.get(dropped.to)).text
+    assert "there is nothing to send" in await previewed(browser, dropped.to)

@@ -27,7 +27,7 @@ from node.register.register import Register
 from node.replica.shredding import Shredding
 from node.sealing.sealing import new_secret, seal_secret
 from node.sheets.kept import keep, kept
-from node.sheets.look import List
+from node.sheets.preview import Upload
 
 OLD = date(2020, 1, 6)  # before any day on which these tests may run
 CLEAR = ("said", "outcome", "reference")
@@ -107,7 +107,7 @@ async def test_uploads_are_deleted_by_the_clock_and_with_a_destroyed_day(scene: 
     folder = scene.sp2.folder
     uploads = ((INVESTOR, "new.csv"), (RIVAL, "new.csv"), (RIVAL, "old.csv"))
     own, other, old = (
-        folder / "lists" / lei / keep(folder, lei, List(name, b"a,b")) for lei, name in uploads
+        folder / "lists" / lei / keep(folder, lei, Upload(name, b"a,b")) for lei, name in uploads
     )
     os.utime(old, (0, time.time() - 86_401))
     assert kept(folder, RIVAL, old.name) is None

@@ -67,6 +67,7 @@ SPEAKERS = (
     ),
     "node/trials/*",  # plays clients
     "node/fix/*",  # what people need of FIX
+    "node/sheets/*",  # reads uploaded spreadsheets
     "node/base/list_files.py",  # reads lists that operators keep
     "node/shadow/*",  # serves the link that answers nobody, and writes sheets for people
 )
@@ -82,7 +83,7 @@ OWNERS = {
         "node/trials/bench/plain_lxml.py",  # for comparison
     ),
     "signxml": ("adapters/formats/iso20022/signature.py",),
-    "openpyxl": ("adapters/formats/delimited/workbook_numbers.py",),
+    "openpyxl": ("adapters/formats/delimited/workbook_numbers.py", "node/sheets/template.py"),
     "pkcs11": ("node/keys/pkcs11.py",),
     "typer": ("node/commands/*",),
     "jinja2": ("node/page/*",),

@@ -1,0 +1,54 @@
+"""Finds the versions of a trade that a firm has sent under one number: A1, then A1-2, A1-3 and so on."""
+
+import sqlite3
+from itertools import count
+from typing import Final, NamedTuple
+
+from canonical.contracts.matching.v1.records import relationship
+from canonical.message import Cancellation, Message, Role
+from node.history.by_reference import said_on_its_way, said_on_ledger
+from node.history.sides import called
+
+_STEM_CHARACTERS: Final = 59  # leaves room for "-1000"
+
+Messages = tuple[Message, ...]
+
+
+class Versions(NamedTuple):
+    """sent: the messages of each version, oldest first. in_force: those of the latest one that still holds.
+
+    free: the reference for the next version.
+    """
+
+    sent: tuple[Messages, ...]
+    in_force: Messages
+    free: str
+
+    @property
+    def latest(self) -> Messages:
+        """The messages of the last version, whether it holds or not."""
+        return self.sent[-1] if self.sent else ()
+
+
+def find_versions(
+    connection: sqlite3.Connection, sender: str, role: Role, counterparty: str, number: str
+) -> Versions:
+    """Return what a firm has sent to a counterparty under a number, including what waits for the ledger."""
+    parties = (sender, counterparty) if role is Role.BROKER else (counterparty, sender)
+
+    def named(candidates: list[Messages]) -> Messages:
+        own = (one for one in candidates if (one[0].broker.lei, one[0].investor.lei) == parties)
+        return next((one for one in own if one[0].reference == name), ())
+
+    name, sent = number, list[Messages]()
+    in_force: Messages = ()
+    for version in count(2):
+        waiting = named([*said_on_its_way(connection, name, sender)])
+        records = called(connection, relationship(*parties), role, name)
+        if not waiting and not records:
+            break
+        sent.append(waiting or named([*said_on_ledger(connection, name, sender)]))
+        if waiting or any(record.live for record in records):
+            in_force = () if any(isinstance(one, Cancellation) for one in sent[-1]) else sent[-1]
+        name = f"{number[:_STEM_CHARACTERS]}-{version}"
+    return Versions(tuple(sent), in_force, name)

@@ -1,0 +1,7 @@
+"""Size limits of an uploaded spreadsheet."""
+
+from typing import Final
+
+BYTES_MAX: Final = 5_000_000
+UNPACKED_BYTES_MAX: Final = 10_000_000
+ROWS_MAX: Final = 1_000

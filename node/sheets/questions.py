@@ -1,0 +1,98 @@
+"""Questions about an upload, and the person's answers.
+
+The code that reads a file calls `Questionnaire.ask` wherever it would otherwise have to guess. A question's
+key includes what the file states on the matter, so a saved answer never applies to a file that differs in it.
+"""
+
+import hashlib
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import date
+from enum import StrEnum
+from typing import NamedTuple
+
+
+class Scope(StrEnum):
+    """What an answer applies to."""
+
+    COLUMN = "column"  # saved with the layout
+    LAYOUT = "layout"  # saved with the layout
+    FILE = "file"
+    CHANGE = "change"  # one replacement or cancellation, as it was shown
+
+
+class Option(NamedTuple):
+    """A possible answer. Its label is `word` in the page's words, filled in with `text`; else `text`."""
+
+    value: str
+    word: str = ""
+    text: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """A question, whose text is `ask_<topic>` in the page's words. Without options it asks for a date.
+
+    subject: the text or name that it is about. proposed: preselected; empty where the file gives no lead.
+    example: cells that show the doubt, which are never saved.
+    """
+
+    topic: str
+    subject: str
+    options: Sequence[Option]
+    scope: Scope = Scope.LAYOUT
+    proposed: str = ""
+    example: str = ""
+    evidence: str = ""
+
+    @property
+    def key(self) -> str:
+        """The name of its field in the form, and of its answer in a saved layout."""
+        digest = hashlib.sha256(f"{self.subject}\n{self.evidence}".encode(errors="replace")).hexdigest()
+        return f"{self.topic}-{digest[:16]}"
+
+    def accepts(self, answer: str) -> bool:
+        """Tell whether a text is a valid answer."""
+        if self.options:
+            return any(option.value == answer for option in self.options)
+        try:
+            return date.fromisoformat(answer).isoformat() == answer
+        except ValueError:
+            return False
+
+
+def options_of(topic: str, *values: str) -> tuple[Option, ...]:
+    """Return options whose labels are `answer_<topic>_<value>` in the page's words."""
+    return tuple(Option(value, f"answer_{topic}_{value}") for value in values)
+
+
+@dataclass(slots=True)
+class Questionnaire:
+    """Collects the questions about one upload. given: answers for this file. saved: those of its layout."""
+
+    given: Mapping[str, str]
+    saved: Mapping[str, str] = field(default_factory=dict)
+    questions: dict[str, Question] = field(default_factory=dict)
+    answers: dict[str, str] = field(default_factory=dict)
+
+    def ask(self, question: Question, *, is_contradicted: bool = False) -> str:
+        """Return the answer; the proposal while there is none, so that further questions can be found.
+
+        is_contradicted: the file speaks against the saved answer, which then does not count.
+        """
+        key = question.key
+        if key not in self.questions:
+            self.questions[key] = question
+            answer = self.given.get(key) or ("" if is_contradicted else self.saved.get(key, ""))
+            if question.accepts(answer):
+                self.answers[key] = answer
+        return self.answers.get(key, self.questions[key].proposed)
+
+    def known_answer(self, question: Question) -> str:
+        """Return an answer that was given or saved, without asking; empty where there is none."""
+        return self.given.get(question.key) or self.saved.get(question.key, "")
+
+    @property
+    def open(self) -> tuple[Question, ...]:
+        """The questions that have no answer yet."""
+        return tuple(question for key, question in self.questions.items() if key not in self.answers)

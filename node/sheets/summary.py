@@ -1,0 +1,119 @@
+"""Summarises canonical messages for the preview: trades with their funds, and totals by side and currency."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from decimal import Decimal
+from itertools import groupby
+
+from canonical.amounts import Price, total
+from canonical.calculation.arithmetic import gross_of
+from canonical.currencies import MINOR_UNITS
+from canonical.identifiers import LinkKind
+from canonical.message import Message, Role
+from canonical.rules.rounding import Mode
+from canonical.trade import Allocation, FundFigures, Side, Terms
+
+
+@dataclass(frozen=True, slots=True)
+class FundSummary:
+    """One fund's share of a trade. The amounts are None where the messages have none."""
+
+    account: str
+    quantity: Decimal
+    gross: Decimal | None = None
+    commission: Decimal | None = None
+    consumption_tax: Decimal | None = None
+    fees: Decimal | None = None
+    accrued: Decimal | None = None
+    net: Decimal | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class TradeSummary:
+    """A trade as its messages state it. Two summaries are equal if only their references differ."""
+
+    reference: str = field(compare=False)
+    counterparty: str
+    terms: Terms
+    quantity: Decimal
+    price: Price
+    funds: tuple[FundSummary, ...]
+    order: str
+    remarks: str
+
+    @property
+    def value(self) -> Decimal:
+        """Quantity times price, in whole minor units."""
+        return gross_of(self.quantity, self.price.value, MINOR_UNITS[self.price.currency], Mode.DOWN)
+
+    @property
+    def net(self) -> Decimal | None:
+        """The net amount of all funds; None where the messages have none."""
+        nets = [fund.net for fund in self.funds if fund.net is not None]
+        return total(nets) if nets else None
+
+
+@dataclass(frozen=True, slots=True)
+class Total:
+    """The sum of the trades on one side in one currency. net: None unless each trade has one."""
+
+    side: Side
+    currency: str
+    trades: int
+    quantity: Decimal
+    value: Decimal
+    net: Decimal | None
+
+
+def summarise(messages: Sequence[Message], role: Role) -> TradeSummary | None:
+    """Summarise what one side says of a trade; None where the messages state no trade."""
+    stating = [message for message in messages if hasattr(message, "terms")]
+    if not stating:
+        return None
+    first = stating[0]
+    parts: Sequence[Allocation | FundFigures] = [
+        *(fund for message in stating for fund in getattr(message, "funds", ()))
+    ] or getattr(first, "allocations", ())
+    block = getattr(first, "block", None)
+    price = block.price if block is not None else parts[0].price
+    assert price is not None  # only a confirmation of single funds has no block
+    return TradeSummary(
+        reference=first.reference,
+        counterparty=(first.investor if role is Role.BROKER else first.broker).lei or "",
+        terms=getattr(first, "terms"),  # noqa: B009 - only some kinds of message have terms
+        quantity=block.quantity if block is not None else total(part.quantity for part in parts),
+        price=price,
+        funds=tuple(sorted(map(_summarise_fund, parts), key=lambda fund: fund.account)),
+        order=", ".join(link.value for link in first.links if link.kind is LinkKind.CLIENT_ORDER),
+        remarks=first.remarks or "",
+    )
+
+
+def _summarise_fund(part: Allocation | FundFigures) -> FundSummary:
+    if isinstance(part, Allocation):
+        return FundSummary(part.account.code, part.quantity)
+    return FundSummary(
+        account=part.account.code,
+        quantity=part.quantity,
+        gross=part.gross.amount if part.gross else None,
+        commission=part.commission.amount,
+        consumption_tax=part.consumption_tax.amount,
+        fees=total(fee.charge.amount for fee in part.fees) if part.fees else None,
+        accrued=part.accrued.amount if part.accrued else None,
+        net=part.net.amount,
+    )
+
+
+def sum_by_side(trades: Iterable[TradeSummary]) -> tuple[Total, ...]:
+    """Return the totals by side and currency."""
+
+    def key(trade: TradeSummary) -> tuple[Side, str]:
+        return trade.terms.side, trade.price.currency
+
+    found = []
+    for (side, currency), group in groupby(sorted(trades, key=key), key):
+        some = list(group)
+        nets = [trade.net for trade in some if trade.net is not None]
+        sums = (total(trade.quantity for trade in some), total(trade.value for trade in some))
+        found.append(Total(side, currency, len(some), *sums, total(nets) if len(nets) == len(some) else None))
+    return tuple(found)
