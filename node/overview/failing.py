@@ -146,7 +146,7 @@ def _instructed(trade: IndexedTrade, one: Settling, reader: Role, name: str) -> 
                 )
         case Standing.REFUSED if one.state is not State.REFUSED_BY_NETWORK:
             yield Trouble(trade, one.account, None, Acts.YOU, describe_fail("fail_rejected", reason=why))
-        case Standing.KEPT:
+        case Standing.KEPT if one.cancellation_nak is None or one.settled or one.discrepancies:
             code = "fail_settled" if one.settled or one.discrepancies else "fail_kept"
             code += "_agreed" if trade.status is TradeStatus.MATCH_AGREED else "_cancelled"
             yield Trouble(trade, one.account, None, Acts.YOU, describe_fail(code, name=name))

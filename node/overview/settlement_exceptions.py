@@ -5,11 +5,17 @@ from typing import NamedTuple
 
 from canonical.message import Role
 from canonical.settlement.lifecycle import State
-from canonical.settlement.reason_words import CONFIRMED_FIELDS
+from canonical.settlement.reason_words import (
+    CONFIRMED_FIELDS,
+    cancellation_nak_in_words,
+    is_padded_account,
+    values_in_words,
+)
 from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import knows_best
 from node.overview.failing_words import Said, describe_detail, describe_fail
 from node.overview.today import Acts
+from node.overview.wording import words
 from node.settlement.holds import HoldReason
 from node.settlement.shown import Settling
 
@@ -23,12 +29,17 @@ class SettlementException(NamedTuple):
 
 
 def list_exceptions(fund: Settling, reader: Role, counterparty: str) -> Iterator[SettlementException]:
-    """Yield a fund's differing confirmations, its reversal, the network's refusal and this node's hold."""
+    """Yield a fund's differing confirmations, contradicting answers, the network's refusals and its hold."""
     yield from map(_differing, fund.discrepancies)
     if fund.state is State.REVERSED:
         yield SettlementException(None, Acts.YOU, describe_fail("fail_reversed"))
     if fund.state is State.REFUSED_BY_NETWORK:
         yield SettlementException(None, Acts.YOU, describe_fail("fail_network", reason=fund.why[0]))
+    if fund.cancellation_nak is not None:
+        reason = cancellation_nak_in_words(fund.cancellation_nak)
+        yield SettlementException(None, Acts.YOU, describe_fail("fail_cancellation_nak", reason=reason))
+    if fund.is_reinstated:
+        yield SettlementException(None, Acts.YOU, describe_fail("fail_reinstated"))
     if fund.hold is None:
         return
     if fund.hold.reason is HoldReason.NO_CUSTODIAN:
@@ -41,7 +52,9 @@ def list_exceptions(fund: Settling, reader: Role, counterparty: str) -> Iterator
 
 def _differing(one: Discrepancy) -> SettlementException:
     field = CONFIRMED_FIELDS.get(one.field, one.field)
-    said = describe_fail("fail_discrepancy", field=field, confirmed=one.confirmed, instructed=one.instructed)
+    said = describe_fail("fail_discrepancy", field=field, values=values_in_words(*one))
+    if is_padded_account(*one):
+        said = said._replace(step=words("fail_padded_account_step"))
     return SettlementException(None, Acts.YOU, said)
 
 
