@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any, TypeVar
 
 from node.clients.client import Client
-from node.contracts import attesting, results, submissions
+from node.contracts import attesting, submissions
 from node.contracts.answering import Answering
 from node.contracts.attesting import Attesting
 from node.contracts.deciding import Deciding
@@ -30,6 +30,7 @@ from node.replica import replica
 from node.replica.application import EntryApplier
 from node.replica.checkpoints import Checkpoints
 from node.replica.replica import Replica
+from node.store import outcome_table
 from node.store.store import Job, Store
 
 Result = TypeVar("Result")
@@ -47,9 +48,9 @@ TIMED: tuple[tuple[Any, dict[str, str]], ...] = (
     (Submissions, {"take": "open", "_keep_decided": "contract"}),
     (Deciding, {"decide": "state_store", "_read": "validate", "_fault": "validate"}),
     (Deciding, {"_entry": "contract", "_decision": "contract", "_decided": "attest"}),
-    (submissions, {"_store_references": "state_store", "_store_outcome": "state_store"}),
+    (submissions, {"_store_references": "state_store"}),
     (Records, {"get": "state_store", "change": "state_store", "write": "state_store"}),
-    (results, {"_results": "release"}),
+    (outcome_table, {"insert": "state_store", "results_at": "release"}),
     (attesting, {"attestation": "attest"}),
     (Attesting, {"attest": "attest"}),
     (Results, {"decided": "attest"}),
