@@ -63,6 +63,8 @@ async def test_the_pages_own_process_has_the_node_do_it(tmp_path: Path):
                 assert (await browser.post(path, offer="unknown")).to.endswith("?told=changed")
                 say = path.replace("/act", "/say")
                 assert (await browser.post(say, saying="note", text="x" * 65_420)).status == 409
+                # JSON writes a control character in six bytes, so this request is far above 64 KiB.
+                assert (await browser.post(say, saying="note", text="x" + "\x01" * 20_000)).status == 303
                 assert (await browser.post(say, saying="note", text="Called.")).to.endswith("done#notes")
         finally:
             serving.cancel()
