@@ -126,6 +126,8 @@ def _summarize_all(
     for halves in trades:
         first = halves[0]
         now = progress.get(first.id) or _without_results(connection, first)
+        if now.status is TradeStatus.CANCELLED:  # only the later half was cancelled: the first is alone again
+            now = now._replace(status=TradeStatus.UNMATCHED)
         finality, contract = openings.get(first.opened, ("", None))
         if finality == UNKNOWN and not first.agreed:
             now = now._replace(status=TradeStatus.UNKNOWN)

@@ -130,6 +130,17 @@ def test_a_change_request_stays_open_after_a_reply(trade: OneTrade):
     assert (shown.change.by, shown.change.cancels) == ("broker", True)
 
 
+def test_a_trade_is_open_again_when_only_the_later_side_cancels(trade: OneTrade):
+    trade.say(BROKER, *noticed("1"))
+    trade.say(INVESTOR, *calculated("1", funds=OTHER_FIGURES))
+    trade.say(INVESTOR, {"cancellation": "X-1", "cancels": "A-1"})
+    _, indexed = trade.read()
+    assert (indexed.status, indexed.spoke, indexed.is_open) == (TradeStatus.UNMATCHED, {"broker"}, True)
+    trade.say(BROKER, {"cancellation": "X-2", "cancels": "B-1"})
+    _, indexed = trade.read()
+    assert (indexed.status, indexed.is_open) == (TradeStatus.CANCELLED, False)
+
+
 @pytest.mark.parametrize("name", ["T-1", "注文1", "]}{[", '"', "\\", '","reference":"', "x" * 60])
 def test_any_reference_is_read_back(trade: OneTrade, name: str):
     trade.say(BROKER, *noticed(name))
