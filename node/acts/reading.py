@@ -6,7 +6,6 @@ from canonical.contracts.facade import Change, Half, change_key, half_key
 from canonical.hearing import waits
 from canonical.message import Message, Role
 from canonical.result import TradeStatus, parting
-from canonical.submission import SUBMISSION
 from node.acts.offers import Standing
 from node.clients.known_fields import is_known_to_all
 from node.inspection.released import released
@@ -14,7 +13,7 @@ from node.inspection.trade_summary import read_trade
 from node.inspection.trades import partner_of
 from node.inspection.view import View
 from node.replica.application import entries_archived
-from node.store.store import each
+from node.store import said_table
 
 _OPEN = (
     TradeStatus.UNMATCHED,
@@ -23,11 +22,6 @@ _OPEN = (
     TradeStatus.DISQUALIFIED,
     TradeStatus.UNKNOWN,
 )
-_SAID = """
-    SELECT position, submission FROM said WHERE source = ? AND sender = ? AND fault IS NULL
-    AND NOT EXISTS (SELECT 1 FROM outcome WHERE outcome.position = said.position AND kind = 'rejection')
-"""
-"""Once, however often its sender has repeated it: what is repeated is rejected."""
 
 
 def standing_of(view: View, institution: str, trade: str) -> Standing | None:
@@ -83,8 +77,8 @@ def in_force(view: View, half: Half) -> Iterator[tuple[int, tuple[Message, ...]]
     sender = half.broker if half.role is Role.BROKER else half.investor
     holding = {(one.source.raw, one.source.kind, one.source.reference) for one in half.statements}
     for raw in dict.fromkeys(one.source.raw for one in half.statements):
-        for position, text in each(view.connection, _SAID, raw, sender):
-            messages = SUBMISSION.validate_json(text).messages
-            found = tuple(one for one in messages if (raw, one.kind, one.reference) in holding)
+        # Only accepted submissions: a sender's repetition of the message is rejected.
+        for position, submission in said_table.submissions_by(view.connection, raw, sender, accepted=True):
+            found = tuple(one for one in submission.messages if (raw, one.kind, one.reference) in holding)
             if found:
                 yield position, found

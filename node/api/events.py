@@ -6,8 +6,6 @@ the institution: so the deliveries say which trades to tell. A third party follo
 """
 
 import asyncio
-import json
-import sqlite3
 from collections.abc import AsyncGenerator, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -25,18 +23,12 @@ from node.api.trades import listed_trade
 from node.clients.reading_rights import Right, Rights
 from node.inspection.view import View
 from node.outbound.due import ANSWER, COPY
-from node.store.store import each
+from node.store import delivery_table
 
 ANSWER_EVENT, TRADE_EVENT = "answer", "trade"
 EVENTS_AT_ONCE = 100
 _LOOKED_AT_MAX = 20_000  # deliveries, of whomever, in one question
 _BUSY_SECONDS = 1.0
-_DELIVERED = """
-    SELECT number, id, client, kind, (SELECT trade FROM outcome WHERE outcome.id = delivery.outcome) AS trade
-    FROM delivery
-    WHERE number > ? AND number <= ? AND client IN (SELECT value FROM json_each(?))
-    ORDER BY number LIMIT ?
-"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,17 +104,11 @@ class Following:
 
 def _beginning(view: View, follower: _Follower, after: str) -> int | None:
     """The number behind which to begin: of an event, or else before the first answer that was not taken."""
-    ask = view.connection.execute
     if after:
-        row = ask("SELECT number, client FROM delivery WHERE id = ?", (after,)).fetchone()
-        return int(row[0]) if row is not None and row[1] in follower.clients else None
-    query = "SELECT MIN(number) - 1 FROM delivery WHERE client = ? AND delivered IS NULL"
-    first = ask(query, (follower.client,)).fetchone()[0]
-    return int(first) if first is not None else _last(view.connection)
-
-
-def _last(connection: sqlite3.Connection) -> int:
-    return int(connection.execute("SELECT COALESCE(MAX(number), 0) FROM delivery").fetchone()[0])
+        keys = delivery_table.find(view.connection, after)
+        return keys.number if keys is not None and keys.client in follower.clients else None
+    first = delivery_table.first_waiting(view.connection, follower.client)
+    return first - 1 if first is not None else delivery_table.last_number(view.connection)
 
 
 def _next(view: View, follower: _Follower, number: int) -> tuple[list[bytes], int]:
@@ -130,9 +116,8 @@ def _next(view: View, follower: _Follower, number: int) -> tuple[list[bytes], in
 
     Where another node has signed another ledger than this one's, results wait, and all behind them.
     """
-    until = min(number + _LOOKED_AT_MAX, _last(view.connection))
-    names = json.dumps(sorted(follower.clients))
-    rows = each(view.connection, _DELIVERED, number, until, names, EVENTS_AT_ONCE)
+    until = min(number + _LOOKED_AT_MAX, delivery_table.last_number(view.connection))
+    rows = delivery_table.with_trades(view.connection, follower.clients, number, until, EVENTS_AT_ONCE)
     reached = rows[-1][0] if len(rows) == EVENTS_AT_ONCE else until
     if has_diverged(view.connection):
         told = list(takewhile(lambda row: row[3] != ANSWER, rows))
@@ -156,11 +141,7 @@ def _written(view: View, follower: _Follower, rows: Sequence[Any]) -> list[bytes
             data = shown.model_dump_json(exclude_none=True).encode()
             found.append(event(TRADE_EVENT, data, "" if is_own else name))
         if is_own:
-            found.append(event(ANSWER_EVENT, written(*_content(view, number)), name))
+            found.append(
+                event(ANSWER_EVENT, written(*delivery_table.content_of(view.connection, number)), name)
+            )
     return found
-
-
-def _content(view: View, number: int) -> tuple[str, str, bytes]:
-    query = "SELECT id, kind, bytes FROM delivery WHERE number = ?"
-    name, kind, raw = view.connection.execute(query, (number,)).fetchone()
-    return name, kind, raw

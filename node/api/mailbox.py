@@ -19,7 +19,7 @@ from node.inspection.view import View
 from node.outbound.due import ANSWER
 from node.store import delivery_table
 from node.store.raw_table import StoredArrival
-from node.store.store import Store, each
+from node.store.store import Store
 
 
 class NodeMailbox:
@@ -125,9 +125,9 @@ def _digest_of(view: View, client: str, origin: str) -> str | None:
 def _newly_queued(connection: sqlite3.Connection, seen: int | None) -> tuple[list[str], int]:
     """The clients that have deliveries behind a number, none for None, and the last number of all."""
     if seen is None:
-        return [], connection.execute("SELECT COALESCE(MAX(number), 0) FROM delivery").fetchone()[0]
-    rows = each(connection, "SELECT client, MAX(number) FROM delivery WHERE number > ? GROUP BY client", seen)
-    return [row[0] for row in rows], max((row[1] for row in rows), default=seen)
+        return [], delivery_table.last_number(connection)
+    last = delivery_table.last_numbers_after(connection, seen)
+    return list(last), max(last.values(), default=seen)
 
 
 def _queued(view: View, client: str, after: str, limit: int) -> tuple[list[Delivery], int, bool] | None:
@@ -137,25 +137,15 @@ def _queued(view: View, client: str, after: str, limit: int) -> tuple[list[Deliv
     acknowledged has been told.
     """
     connection = view.connection
-    row = connection.execute(
-        "SELECT number FROM delivery WHERE id = ? AND client = ?", (after, client)
-    ).fetchone()
-    if after and row is None:
+    keys = delivery_table.find(connection, after)
+    number = keys.number if keys is not None and keys.client == client else 0
+    if after and not number:
         return None
-    number = int(row[0]) if row is not None else 0
-    waiting = each(
-        connection,
-        "SELECT id, client, kind, bytes FROM delivery WHERE client = ? AND delivered IS NULL AND number > ?"
-        " ORDER BY number LIMIT ?",
-        client,
-        number,
-        limit,
-    )
-    found = [Delivery(*one) for one in waiting]
+    found = [Delivery(*one) for one in delivery_table.waiting_after(connection, client, number, limit)]
     if has_diverged(connection):
         found = list(takewhile(lambda delivery: delivery.kind != ANSWER, found))
-    query = "SELECT 1 FROM delivery WHERE client = ? AND delivered IS NULL AND number <= ?"
-    return found, number, connection.execute(query, (client, number)).fetchone() is not None
+    first = delivery_table.first_waiting(connection, client)
+    return found, number, first is not None and first <= number
 
 
 def has_diverged(connection: sqlite3.Connection) -> bool:

@@ -6,7 +6,7 @@ from node.base.printed import PrintedModel
 from node.inspection.message_state import state_of_message
 from node.inspection.view import View
 from node.register.ledger_time import moment
-from node.store.store import each
+from node.store import delivery_table
 
 
 class AnswerHead(PrintedModel):
@@ -51,9 +51,5 @@ def _unread(view: View, client: str, name: str) -> SubmissionShown | None:
 
 
 def _heads(view: View, client: str, name: str) -> tuple[AnswerHead, ...]:
-    query = (
-        "SELECT id, kind, status, delivered IS NOT NULL FROM delivery"
-        " WHERE source = ? AND client = ? AND kind <> 'copy' ORDER BY number LIMIT 1000"
-    )
-    rows = each(view.connection, query, name, client)
+    rows = delivery_table.answers_to(view.connection, name, client)
     return tuple(AnswerHead(id=row[0], kind=row[1], status=row[2], taken=bool(row[3])) for row in rows)

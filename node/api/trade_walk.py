@@ -11,28 +11,9 @@ from canonical.contracts.facade import relationship
 from canonical.message import Kind, Role
 from node.inspection.trades import message_record, opening_of
 from node.inspection.view import View
-from node.store.store import each
+from node.store import outcome_table, said_table
 
 NO_POSITION = 2**62
-
-_SAID = """
-    SELECT position,
-           json_extract(message.value, '$.broker.lei') AS broker,
-           json_extract(message.value, '$.investor.lei') AS investor,
-           json_extract(message.value, '$.kind') AS kind,
-           json_extract(message.value, '$.reference') AS reference,
-           sender
-    FROM (SELECT position, sender, submission FROM said
-          WHERE position < ? AND fault IS NULL ORDER BY position DESC LIMIT ?) AS said,
-         json_each(said.submission, '$.messages') AS message
-    ORDER BY position DESC, message.key
-"""
-_TAKEN_BACK = """
-    SELECT DISTINCT trade FROM outcome AS told WHERE position = ? AND status IN ('CANC', 'CANA')
-    AND NOT EXISTS (SELECT 1 FROM state WHERE key = 'half/' || told.trade)
-    AND NOT EXISTS (SELECT 1 FROM outcome AS later WHERE later.trade = told.trade
-                    AND later.position > told.position AND later.status IN ('CANC', 'CANA'))
-"""
 
 
 def walked(
@@ -44,9 +25,8 @@ def walked(
     count_max: of submissions, of whomever, to look at.
     """
     messages: dict[int, list[tuple[str, Role, Kind, str]]] = {}
-    for position, broker, investor, kind, reference, sender in each(
-        view.connection, _SAID, before, count_max
-    ):
+    rows = said_table.messages_before(view.connection, before, count_max)
+    for position, broker, investor, kind, reference, sender in rows:
         known = messages.setdefault(position, [])
         if sides <= {broker, investor}:
             role = Role.BROKER if sender == broker else Role.INVESTOR
@@ -61,5 +41,4 @@ def _standing_at(view: View, position: int, said: list[tuple[str, Role, Kind, st
         opening = opening_of(view, record.half) if record is not None else None
         if opening is not None and opening[0] == position:
             yield opening[1]
-    for (trade,) in each(view.connection, _TAKEN_BACK, position):
-        yield trade
+    yield from outcome_table.cancelled_at(view.connection, position)

@@ -6,7 +6,7 @@ from datetime import datetime
 from node.base.printed import PrintedModel
 from node.inspection.view import View
 from node.register.ledger_time import microseconds_of, moment
-from node.store.delivery_table import HELD_BACK
+from node.store import delivery_table
 from node.store.store import each
 
 
@@ -30,13 +30,13 @@ def client_days(view: View, since: datetime) -> dict[str, ClientDay]:
     sent = _first_since(connection, "delivery", "number", "queued", at)
     # with a +, the rows of that time are read in order, and not those of a client
     arrived = "SELECT client, COUNT(*), MAX(received) FROM raw WHERE id >= ? GROUP BY +client"
-    queued = f"SELECT client, COUNT(*) FROM delivery WHERE number >= ? AND NOT {HELD_BACK} GROUP BY +client"  # noqa: S608 - a constant
     refused = "SELECT client, COUNT(*) FROM refused WHERE at >= ? GROUP BY client"
     found: dict[str, dict[str, object]] = {}
     for client, count, last in each(connection, arrived, received):
         found.setdefault(client, {}).update(received=count, last=moment(last))
-    for name, query, first in (("sent", queued, sent), ("refused", refused, at)):
-        for client, count in each(connection, query, first):
+    counts = {"sent": delivery_table.count_from(connection, sent), "refused": each(connection, refused, at)}
+    for name, rows in counts.items():
+        for client, count in rows:
             found.setdefault(client, {})[name] = count
     return {client: ClientDay.model_validate({"client": client, **told}) for client, told in found.items()}
 

@@ -11,15 +11,14 @@ from adapters.mapping.losses import losses
 from canonical.answer import Answer, answers
 from canonical.encoding import digest
 from canonical.message import Message
-from canonical.result import OUTCOME, Result
+from canonical.result import Result
 from canonical.settlement.instruction import SettlementInstruction
-from canonical.submission import SUBMISSION
 from node.clients.client import Client
 from node.history.parts import parts_of
 from node.inspection.trace_parts import Delivered, PassedOverField, Said
 from node.inspection.view import View
 from node.outbound.explanations import explainable
-from node.store.store import each
+from node.store import delivery_table, outcome_table, said_table
 
 
 class _Losing(Client):
@@ -66,19 +65,18 @@ def with_losses(view: View, messages: Sequence[Said]) -> list[Said]:
 def _lost(view: View, client: _Losing, delivery: Delivered) -> tuple[PassedOverField, ...]:
     """What was lost in one delivery; nothing where what it told is not in the store any more."""
     client.lost = ()
-    query = "SELECT outcome, source FROM delivery WHERE id = ?"
-    outcome, source = view.connection.execute(query, (delivery.id,)).fetchone()
-    for (text,) in each(view.connection, "SELECT outcome FROM outcome WHERE id = ?", outcome):
-        told, role = explainable(OUTCOME.validate_json(text), view.report_error), client.institution.role
+    keys = delivery_table.find(view.connection, delivery.id)
+    assert keys is not None, "it was read at the same moment"
+    if (outcome := outcome_table.find(view.connection, keys.outcome)) is not None:
+        told, role = explainable(outcome, view.report_error), client.institution.role
         parts = parts_of(view.connection, told, role) if isinstance(told, Result) else {}
         for answer in answers(told, role, parts):
             if delivery.id.startswith(f"{answer.id}-"):
-                name, echo = _read_by(view, client, source)
+                name, echo = _read_by(view, client, keys.source)
                 client.answer(name, answer, echo)
     if delivery.kind == "copy":
-        query = "SELECT submission FROM said WHERE source = ? AND fault IS NULL"
-        for (text,) in each(view.connection, query, source):
-            for message in SUBMISSION.validate_json(text).messages:
+        for submission in said_table.submissions_of(view.connection, keys.source):
+            for message in submission.messages:
                 if delivery.id.startswith(digest(message)[:32]):
                     client.copy(message)
     return client.lost

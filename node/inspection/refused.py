@@ -9,6 +9,7 @@ from node.base.printed import PrintedModel
 from node.history.fate import came_as
 from node.inspection.view import View
 from node.register.ledger_time import moment
+from node.store import delivery_table
 from node.store.store import each
 
 
@@ -31,9 +32,7 @@ class RefusedMessage(PrintedModel):
 # The same bytes may come in several files: the id of a refusal names the arrival (see inbound/processing.py).
 # What the ledger has refused has no such id, and came once.
 _REFUSED = """
-    SELECT refused.at, refused.client, refused.reference, COALESCE(raw.origin, ''), text, problems, EXISTS (
-        SELECT 1 FROM delivery
-        WHERE delivery.source = refused.source AND delivery.client = refused.client AND kind = 'refusal')
+    SELECT refused.at, refused.client, refused.reference, COALESCE(raw.origin, ''), text, problems, source
     FROM refused LEFT JOIN submission USING (source, client)
     LEFT JOIN raw ON raw.client = refused.client AND raw.id = CASE instr(refused.id, '-refused-')
         WHEN 0 THEN submission.raw
@@ -55,9 +54,9 @@ def refused_messages(view: View, client: str | None, find: str | None, limit: in
             came_as=came_as(origin),
             text=text,
             problems=tuple(Problem.model_validate(each) for each in json.loads(problems)),
-            answered=bool(answered),
+            answered=delivery_table.has_refusal(view.connection, source, name),
         )
-        for at, name, reference, origin, text, problems, answered in rows
+        for at, name, reference, origin, text, problems, source in rows
     ]
 
 

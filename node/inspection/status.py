@@ -40,17 +40,16 @@ from node.inspection.members import (
     time_findings,
     time_standing,
 )
-from node.inspection.message_state import open_without_sender, refused_among_ordered
 from node.inspection.processes import NodeProcess, processes_of
-from node.inspection.trades import TRADES, trades_awaiting
+from node.inspection.trades import count_trades, trades_awaiting
 from node.inspection.view import View
 from node.ledger.block import Block, archived_block
 from node.publishing.under_way import under_way
 from node.register.ledger_time import moment
 from node.replica.replica import head
 from node.setup.data_folder import is_brought_back, is_running
+from node.store import delivery_table, said_table
 from node.store.alarms import active_alarms
-from node.store.delivery_table import HELD_BACK
 from node.store.part_table import waiting_since
 from node.store.store import STORE_FILE, each, setting
 
@@ -235,18 +234,17 @@ def _counted(view: View) -> dict[str, Any]:
 def _of_arrivals(connection: sqlite3.Connection) -> dict[str, Any]:
     return {
         "arrivals": _by(connection, "SELECT state, COUNT(*) FROM raw GROUP BY state"),
-        "refused_among_ordered": refused_among_ordered(connection),
+        "refused_among_ordered": delivery_table.count_refused_among_ordered(connection),
     }
 
 
 def _of_trades(view: View) -> dict[str, Any]:
     connection = view.connection
-    query = f"SELECT status, COUNT(*) FROM ({TRADES}) GROUP BY status ORDER BY status"  # noqa: S608 - a constant
     awaiting = trades_awaiting(connection, Awaited.TRUST_BANK)
     return {
-        "trades": _by(connection, query),
+        "trades": count_trades(connection),
         "awaiting_trust_bank": awaiting,
-        "without_sender": open_without_sender(connection, view.settings.sp),
+        "without_sender": said_table.count_open_without_sender(connection, view.settings.sp),
     }
 
 
@@ -292,23 +290,17 @@ def _last_block(view: View) -> Block | None:
 
 
 def _queues(connection: sqlite3.Connection) -> tuple[Queue, ...]:
-    rows = each(
-        connection,
-        f"SELECT client, SUM(delivered IS NULL), COUNT(delivered) - SUM({HELD_BACK}), SUM({HELD_BACK}),"  # noqa: S608 - a constant
-        " MIN(CASE WHEN delivered IS NULL THEN queued END) FROM delivery GROUP BY client ORDER BY client",
-    )
     return tuple(
         Queue(client=name, waiting=waiting, delivered=had, held_back=held, oldest=at and moment(at))
-        for name, waiting, had, held, at in rows
+        for name, waiting, had, held, at in delivery_table.count_queues(connection)
     )
 
 
 def _waiting_queues(connection: sqlite3.Connection) -> tuple[Queue, ...]:
     """Those with something that waits, by an index on that alone."""
-    query = "SELECT client, COUNT(*), MIN(queued) FROM delivery WHERE delivered IS NULL GROUP BY client"
     return tuple(
         Queue(client=client, waiting=waiting, delivered=0, oldest=moment(oldest))
-        for client, waiting, oldest in each(connection, query)
+        for client, waiting, oldest in delivery_table.count_waiting_queues(connection)
     )
 
 

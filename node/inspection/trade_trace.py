@@ -14,28 +14,29 @@ from typing import Any
 from adapters.errors import YakujoError
 from canonical.amounts import plain
 from canonical.contracts.facade import Half, Trade, half_key, trade_key
-from canonical.result import OUTCOME, AnyOutcome, Receipt, Rejection, Result
+from canonical.result import Receipt, Rejection, Result
 from canonical.settlement.identifiers import uti_of
 from canonical.submission import SUBMISSION
 from node.clients.sent_sheet import digest_of_list, opened
 from node.clients.staff_acts import in_words
 from node.contracts.waiting import ContractWait, contract_wait
 from node.history.short_references import messages_called
+from node.history.trade_results import iter_results
 from node.inbound.large_files import files_being_read
 from node.inspection.losses import with_losses
 from node.inspection.message_state import state_of_message
 from node.inspection.passed_over_fields import with_passed_over
 from node.inspection.people_acts import acts_about
 from node.inspection.trace_parts import Arrived, Delivered, LedgerPlace, Said, SettlingFund, Trace, excerpt
-from node.inspection.trades import partner_of, trade_row, trades_of, trades_where
+from node.inspection.trades import partner_of, trade_row, trades_of, trades_of_source
 from node.inspection.view import View
 from node.ledger.block import archived_block
 from node.outbound.explanations import explainable
-from node.outbound.silent_backups import HELD_BACK
 from node.register.ledger_time import moment
 from node.register.stored import corrections_of
 from node.replica.replica import head
 from node.settlement.shown import settling
+from node.store import delivery_table, outcome_table, said_table
 from node.store.set_aside import WorkItem, WorkKind, list_dismissed, list_failed
 from node.store.store import each
 
@@ -56,7 +57,7 @@ def trace(view: View, asked: str) -> Trace:
         raise NotFoundError("give a reference, or the id of a trade or a delivery")
     view.connection.create_function("names", 2, _names, deterministic=True)
     sources = dict.fromkeys(_named(view, asked))
-    about = [name for source in sources for name in trades_where(view, "source = ?", source)]
+    about = [name for source in sources for name in trades_of_source(view, source)]
     names = list(dict.fromkeys([*trades_of(view, asked), *about]))
     rows = [row for name in names if (row := trade_row(view, name)) is not None]
     for name in names:
@@ -67,7 +68,9 @@ def trace(view: View, asked: str) -> Trace:
     held = [item for item in failed if item.kind is WorkKind.MATCHING]
     sources |= dict.fromkeys(item.source for item in held if asked == f"position:{item.position}")
     if waits is not None or held:
-        sources |= dict.fromkeys(_undecided(view, asked))
+        sources |= dict.fromkeys(
+            said_table.undecided_naming(view.connection, asked.encode(), FOUND_BY_TEXT_MAX)
+        )
     words = (asked, *(r for row in rows for r in (*row.broker_references, *row.investor_references)))
     messages = sorted((m for s in sources for m in _messages(view, s, words)), key=_when)
     messages = with_losses(view, with_passed_over(view, messages))
@@ -187,17 +190,17 @@ def _named(view: View, asked: str) -> Iterator[str]:
     """The sources that `asked` names directly."""
     what, _, number = asked.partition(":")
     if what == "position" and NUMBER.fullmatch(number):
-        yield from _column(view, "SELECT source FROM said WHERE position = ?", int(number))
+        yield from (row.source for row in said_table.rows_at(view.connection, int(number)))
     elif what == "raw" and NUMBER.fullmatch(number):
         yield from _of_raw(view, int(number))
-    yield from _column(view, "SELECT source FROM delivery WHERE id = ?", asked)
-    yield from _column(view, "SELECT source FROM said WHERE source = ?", asked)
+    if (delivery := delivery_table.find(view.connection, asked)) is not None:
+        yield delivery.source
+    yield from (row.source for row in said_table.rows_of(view.connection, asked))
     if _DIGEST.fullmatch(asked):
         for raw in _column(view, "SELECT id FROM raw WHERE digest = ?", asked):
             yield from _of_raw(view, raw)
-    query = "SELECT source FROM reference JOIN said USING (position) WHERE reference = ?1 OR short = ?1"
     for name in (asked, *messages_called(view.connection, asked)):
-        yield from _column(view, query, name)
+        yield from said_table.sources_called(view.connection, name)
 
 
 def _of_raw(view: View, raw: int) -> list[str]:
@@ -231,10 +234,7 @@ def _on_its_way(view: View, asked: str) -> Iterator[str]:
 
 def _never_ordered(view: View, asked: str) -> Iterator[str]:
     """What did not reach the ledger and holds the text `asked`: refused, or waiting for its other parts."""
-    refusals = (
-        "SELECT source FROM delivery WHERE kind = 'refusal' AND names(bytes, ?) ORDER BY number DESC LIMIT ?"
-    )
-    yield from _column(view, refusals, asked.encode(), FOUND_BY_TEXT_MAX)
+    yield from delivery_table.refused_naming(view.connection, asked.encode(), FOUND_BY_TEXT_MAX)
     for states in ("state IN ('answered', 'held')", "state = 'stored'"):  # as the indexes have it
         query = f"SELECT id FROM raw WHERE {states} AND names(bytes, ?) ORDER BY id DESC LIMIT ?"  # noqa: S608 - constants
         for raw in _column(view, query, asked.encode(), FOUND_BY_TEXT_MAX):
@@ -242,31 +242,14 @@ def _never_ordered(view: View, asked: str) -> Iterator[str]:
             if len(sources) == 1:
                 yield from sources
             else:  # of a file of many, those whose answer names it
-                answered = (
-                    "SELECT DISTINCT source FROM delivery WHERE names(bytes, ?)"
-                    " AND source IN (SELECT source FROM submission WHERE raw = ?)"
-                )
-                yield from _column(view, answered, asked.encode(), raw)
-
-
-def _undecided(view: View, asked: str) -> Iterator[str]:
-    """What this node has ordered and holds the text `asked`, but nobody has decided here yet."""
-    query = (
-        "SELECT source FROM raw JOIN submission ON raw.id = raw WHERE state = 'ordered' AND names(bytes, ?)"
-        " AND source NOT IN (SELECT source FROM said) ORDER BY raw.id DESC LIMIT ?"
-    )
-    yield from _column(view, query, asked.encode(), FOUND_BY_TEXT_MAX)
+                yield from delivery_table.answered_naming(view.connection, asked.encode(), raw)
 
 
 def _messages(view: View, source: str, words: tuple[str, ...]) -> Iterator[Said]:
     """What has this source: once per entry, as the same bytes may have been sent through several SPs."""
     arrivals, deliveries = _arrivals(view, source, words), _deliveries(view, source, words)
-    rows = each(
-        view.connection,
-        "SELECT position, sender, fault, submission FROM said WHERE source = ? ORDER BY position",
-        source,
-    )
-    for number, (position, sender, fault, submission) in enumerate(rows):
+    rows = said_table.rows_of(view.connection, source)
+    for number, (position, sender, _, fault, submission, *_) in enumerate(rows):
         yield Said(
             source=source,
             sender=view.name_of(sender),
@@ -359,27 +342,16 @@ def _place(view: View, position: int) -> LedgerPlace:
 
 
 def _entry(view: View, position: int) -> Receipt | Rejection | None:
-    found = _outcomes(view, "position = ? AND kind <> 'result'", position)
+    found = outcome_table.outcomes_at(view.connection, position)
     return next((outcome for outcome in found if not isinstance(outcome, Result)), None)
 
 
 def _results(view: View, trade: str) -> list[Result]:
-    return [o for o in _outcomes(view, "trade = ?", trade) if isinstance(o, Result)]
-
-
-def _outcomes(view: View, where: str, value: object) -> list[AnyOutcome]:
-    query = f"SELECT outcome FROM outcome WHERE {where} ORDER BY position"  # noqa: S608 - our own words
-    return [OUTCOME.validate_json(row[0]) for row in each(view.connection, query, value)]
+    return [*map(Result.model_validate_json, iter_results(view.connection, trade, unreleased=True))][::-1]
 
 
 def _deliveries(view: View, source: str, words: tuple[str, ...]) -> tuple[Delivered, ...]:
-    rows = each(
-        view.connection,
-        f"SELECT id, client, kind, status, queued, delivered, bytes, {HELD_BACK} FROM delivery"  # noqa: S608 - a constant
-        " WHERE source = ? ORDER BY number",
-        source,
-    )
-    return tuple(_delivered(row, words) for row in rows)
+    return tuple(_delivered(row, words) for row in delivery_table.all_about(view.connection, source))
 
 
 def _delivered(row: Any, words: tuple[str, ...]) -> Delivered:
@@ -416,5 +388,5 @@ def whole_bytes(view: View, found: Trace) -> Iterator[tuple[str, bytes]]:
         [raw] = _column(view, "SELECT bytes FROM raw WHERE id = ?", arrival.id)
         yield f"raw-{arrival.id}-{arrival.client}", opened(raw)[1]
     for delivery in (d for said in found.messages for d in said.deliveries):
-        [raw] = _column(view, "SELECT bytes FROM delivery WHERE id = ?", delivery.id)
-        yield f"delivery-{delivery.id}", raw
+        if (keys := delivery_table.find(view.connection, delivery.id)) is not None:
+            yield f"delivery-{delivery.id}", delivery_table.content_of(view.connection, keys.number)[2]

@@ -45,7 +45,7 @@ UNMATCHED_BLOCK = BlockState(status=Status.UNMATCHED)
 
 # A trade is called by the half that spoke first, and stands at the position of its first word. One whose
 # sides took back all they said is gone from the state: it is known from its last result, and stands there.
-TRADES = """
+_TRADES = """
     SELECT substr(half.key, 6) AS id,
            json_extract(half.value, '$.opened') AS opened,
            CASE WHEN lost.position IS NOT NULL AND NOT json_extract(half.value, '$.agreed') THEN 'UNKN'
@@ -109,17 +109,23 @@ def list_trades(
         rows = (trade_row(view, name) for name in trades_of(view, reference))
         return [row for row in rows if row is not None and row.status in wanted][:limit]
     query = (
-        f"SELECT id FROM ({TRADES}) WHERE status IN (SELECT value FROM json_each(?))"  # noqa: S608 - a constant
+        f"SELECT id FROM ({_TRADES}) WHERE status IN (SELECT value FROM json_each(?))"  # noqa: S608 - a constant
         " ORDER BY opened DESC LIMIT ?"
     )
     found = each(view.connection, query, json.dumps([one.value for one in wanted]), limit)
     return [row for (name,) in found if (row := trade_row(view, name)) is not None]
 
 
+def count_trades(connection: sqlite3.Connection) -> dict[str, int]:
+    """Return how many trades have each status, as this node has matched them."""
+    query = f"SELECT status, COUNT(*) FROM ({_TRADES}) GROUP BY status ORDER BY status"  # noqa: S608 - a constant
+    return dict(each(connection, query))
+
+
 def trades_awaiting(connection: sqlite3.Connection, whom: Awaited) -> int:
     """How many trades both sides agree on that wait for somebody else's word."""
     query = f"""
-        SELECT COUNT(*) FROM ({TRADES}) AS trade WHERE status = 'PEND' AND ? = (
+        SELECT COUNT(*) FROM ({_TRADES}) AS trade WHERE status = 'PEND' AND ? = (
             SELECT json_extract(outcome, '$.waiting.of') FROM outcome
             WHERE outcome.trade = trade.id ORDER BY position DESC LIMIT 1)
     """  # noqa: S608 - a constant
@@ -138,10 +144,20 @@ def trades_of(view: View, reference: str, of: str = "") -> list[str]:
         return [reference]
     where = "(reference.reference = ?1 OR short = ?1) AND ?2 IN ('', reference.sender, counterparty)"
     names = (reference, *messages_called(view.connection, reference))
-    return list(dict.fromkeys(trade for name in names for trade in trades_where(view, where, name, of)))
+    return list(dict.fromkeys(trade for name in names for trade in _trades_where(view, where, name, of)))
 
 
-def trades_where(view: View, where: str, *values: object) -> list[str]:
+def trades_of_source(view: View, source: str) -> list[str]:
+    """Return the ids of the trades that a client's message is about."""
+    return _trades_where(view, "source = ?", source)
+
+
+def trades_after(view: View, position: int) -> list[str]:
+    """Return the ids of the trades with a message after a ledger position, the latest first."""
+    return _trades_where(view, "position > ?", position)
+
+
+def _trades_where(view: View, where: str, *values: object) -> list[str]:
     """The ids of the trades that the messages of some entries speak of; the latest first."""
     query = (
         "SELECT reference.sender, counterparty, kind, reference FROM reference JOIN said USING (position)"  # noqa: S608 - our own words

@@ -19,10 +19,10 @@ from canonical.contracts.state import Entry
 from canonical.diagnosis.cause import Cause, Diagnosis
 from canonical.diagnosis.cause import Kind as CauseKind
 from canonical.message import Message, Role
-from canonical.result import OUTCOME, Difference, Result, TradeStatus, parting
+from canonical.result import Difference, Result, TradeStatus, parting
 from canonical.rules import Rules
 from canonical.rules.tolerance import Code, Holder
-from canonical.submission import SUBMISSION, Submission
+from canonical.submission import Submission
 from node.contracts.versions import Contract, Versions, installed_contracts
 from node.inspection.view import View
 from node.overview.causes import cause_of, key_of
@@ -33,20 +33,12 @@ from node.overview.telling import reader_of
 from node.overview.today import Words
 from node.replica.application import entries_archived
 from node.rules.document import RulesDocument
-from node.store.store import each
+from node.store import outcome_table, said_table
 from node.trade_index.index import TradeIndex
 
 DAYS_BEFORE = 7
 TRADES_MAX = 500  # that are matched again
 _SATURDAY = 5
-
-_MISMATCHED = """
-    SELECT outcome FROM outcome JOIN decided USING (position)
-    WHERE trade IN (SELECT value FROM json_each(?)) AND kind = 'result' AND status = 'MISM'
-      AND finality IN ('final', 'provisional')
-    ORDER BY position
-"""
-_SAID = "SELECT position, submission FROM said WHERE source = ? AND sender = ? AND fault IS NULL"
 
 
 @dataclass(frozen=True, slots=True)
@@ -173,9 +165,7 @@ def _parted(
     listed = index.of_day(pair[0], day, only_open=False)
     names = [one.id for one in listed if (one.broker, one.investor) == pair]
     seen = set[str]()
-    for (outcome,) in each(view.connection, _MISMATCHED, json.dumps(names)):
-        result = OUTCOME.validate_json(outcome)
-        assert isinstance(result, Result), "as asked for"
+    for result in outcome_table.released_mismatches(view.connection, names):
         causes = result.diagnosis.causes if result.diagnosis is not None else ()
         if result.trade not in seen and any(alike_of(cause) == alike for cause in causes):
             seen.add(result.trade)
@@ -267,8 +257,7 @@ class _Again:
             named[one.raw, sender].add((one.kind.value, one.reference))
         found = dict[int, Submission]()
         for (raw, sender), names in named.items():
-            for position, text in each(self._view.connection, _SAID, raw, sender):
-                submission = SUBMISSION.validate_json(text)
+            for position, submission in said_table.submissions_by(self._view.connection, raw, sender):
                 kept = tuple(_new(m) for m in submission.messages if (m.kind.value, m.reference) in names)
                 if kept:
                     found[position] = submission.model_copy(update={"messages": kept})

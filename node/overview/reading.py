@@ -28,7 +28,7 @@ from node.overview.repeats import Repeats
 from node.overview.silence import Silences
 from node.overview.unplaced import Unplaced
 from node.register.ledger_time import moment
-from node.store.store import each
+from node.store import outcome_table
 from node.trade_index.trades import IndexedTrade
 
 Found = TypeVar("Found")
@@ -36,17 +36,6 @@ Found = TypeVar("Found")
 NODES_NEED = timedelta(seconds=30)  # until both have attested a result, where both are up
 
 _MATCHED = [one.value for one in Status if one.is_matched]
-
-_HELD = """
-    SELECT trade, (SELECT time FROM main.archive WHERE first <= position ORDER BY first DESC LIMIT 1)
-    FROM decided CROSS JOIN outcome USING (position)
-    WHERE {} AND +trade IN (SELECT value FROM json_each(?)) AND NOT EXISTS (
-        SELECT 1 FROM outcome AS later
-        WHERE later.trade = outcome.trade AND later.position > outcome.position)
-"""
-_MAY_BE_HELD = "SELECT trade FROM decided CROSS JOIN outcome USING (position) WHERE {} AND trade IS NOT NULL"
-_IS_DISPUTED = "finality = 'disputed'"  # as the store's indexes on what is not settled have it
-_WAITS = "finality IN ('open', 'provisional') AND finality = 'open'"
 
 
 class Followed:
@@ -240,10 +229,9 @@ def _names(listed: Iterable[IndexedTrade]) -> frozenset[str]:
 
 def _held(view: View, names: AbstractSet[str], at: datetime) -> Iterator[tuple[str, Held]]:
     """The trades whose last result was released to nobody for longer than the nodes need."""
-    for held, which in ((Held.DISPUTED, _IS_DISPUTED), (Held.WAITS, _WAITS)):
-        found = [name for (name,) in each(view.connection, _MAY_BE_HELD.format(which)) if name in names]
-        for trade, decided in each(view.connection, _HELD.format(which), json.dumps(found)) if found else ():
-            if held is Held.DISPUTED or at - moment(decided) > NODES_NEED:
+    for held in (Held.DISPUTED, Held.WAITS):
+        for trade, decided in outcome_table.list_unreleased(view.connection, disputed=held is Held.DISPUTED):
+            if trade in names and (held is Held.DISPUTED or at - moment(decided) > NODES_NEED):
                 yield trade, held
 
 

@@ -17,17 +17,10 @@ from node.history.fate import came_as
 from node.inspection.view import View
 from node.overview.grouping import Corrected, Correction
 from node.overview.today import ReadyRow
-from node.store.store import each
+from node.store import said_table
 
 FUNDS = "funds"
 _AMOUNTS = ("gross", "commission", "consumption_tax", "accrued", "net")
-
-_SAID = """
-    SELECT submission.client, submission.mapping, source, said.submission, raw.origin, raw.bytes
-    FROM reference JOIN said USING (position)
-    JOIN submission USING (source) JOIN raw ON raw.id = submission.raw
-    WHERE reference.reference = ? AND reference.sender = ? ORDER BY position DESC
-"""
 
 
 class _Came(NamedTuple):
@@ -61,9 +54,8 @@ def _came(view: View, institution: str, correction: Correction) -> Iterator[_Cam
     """The reader's message, where it came as rows below a header."""
     clients = (one for one in view.settings.clients if one.institution == institution)
     own = {one.name: one for one in clients if not one.format.unmapped}
-    for name, mapping, source, submission, origin, raw in each(
-        view.connection, _SAID, correction.reference, institution
-    ):
+    arrivals = said_table.arrivals_with(view.connection, correction.reference, institution)
+    for name, mapping, source, submission, origin, raw in arrivals:
         if name not in own or not raw:
             continue
         client = Client(own[name], view.register.now, view.settings.provider_bic)
@@ -126,8 +118,7 @@ def _unused(view: View, institution: str, reference: str) -> str:
     number = 1
     while True:
         name = f"{reference}-R{number}"
-        query = "SELECT 1 FROM reference WHERE reference = ? AND sender = ? LIMIT 1"
-        if not each(view.connection, query, name, institution):
+        if not said_table.has_reference(view.connection, name, institution):
             return name
         number += 1
 

@@ -13,20 +13,13 @@ from node.inspection.view import View
 from node.overview.today import Words
 from node.overview.wording import words
 from node.register.in_market import Clock, clock_of
+from node.store import said_table
 from node.trade_index.index import TradeIndex
 
 DAYS_BACK, DAYS, DAYS_MIN = 14, 5, 3
 LOOKED_AT_MAX = 2_000  # submissions of a day, the latest first
 
 # Of one relationship and day; reminders are what nodes say for institutions.
-_LAST = """
-    SELECT latest.position, json_extract(said.submission, '$.messages[0].terms.instrument.isin')
-    FROM (SELECT position, sender FROM said WHERE key_id = (SELECT key_id FROM said WHERE position = ?)
-        ORDER BY position DESC LIMIT ?) AS latest
-    JOIN said USING (position)
-    WHERE latest.sender = ? AND instr(said.submission, '"kind":"reminder"') = 0
-    ORDER BY latest.position DESC LIMIT 1
-"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +77,7 @@ def last_word(view: View, position: int, sender: str) -> datetime | None:
 
 def _last_said(view: View, position: int, sender: str) -> tuple[datetime, str | None] | None:
     """The same, and the security that it was about, if it names one."""
-    row = view.connection.execute(_LAST, (position, LOOKED_AT_MAX, sender)).fetchone()
+    row = said_table.last_of_day(view.connection, position, sender, LOOKED_AT_MAX)
     return (said_at(view.connection, row[0]), row[1]) if row is not None else None
 
 

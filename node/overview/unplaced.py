@@ -31,10 +31,9 @@ from node.overview.today import Acts, OpenCause, Words
 from node.overview.wording import join_words, untranslated, words
 from node.register.ledger_time import microseconds_of
 from node.replica.application import entries_archived
-from node.store.store import each
+from node.store import said_table
 
 NAMED_MAX: Final = 3  # of messages with the same fault
-_SAID: Final = "SELECT position, submission FROM said WHERE position >= ? AND sender = ? AND fault IS NULL"
 
 
 class _Names(NamedTuple):
@@ -126,7 +125,7 @@ class Unplaced:
         if known is None or since < known.since:
             known = _Names(since, since, {}, {})
         read = known.read
-        for position, text in each(view.connection, _SAID, read, institution):
+        for position, text in said_table.texts_from(view.connection, read, institution):
             for message in from_json(text)["messages"]:
                 numbers = (link["value"] for link in message.get("links", ()))
                 long = (name for name in numbers if len(name) >= NUMBER_CHARACTERS_MIN)

@@ -24,17 +24,9 @@ from node.stats.outcomes import ANSWERED, TOLD, Answered, Told
 from node.stats.sides import Halves, Standing
 from node.stats.tally import Counted, Group, place_of
 from node.stats.trade import AGREED, BLOCK, STATEMENTS, Trade, other_side, statements_of
+from node.store import outcome_table
 
 _SPEAKING = (*STATEMENTS, Kind.AFFIRMATION, Kind.BLOCK_RESPONSE, Kind.ALLOCATION_RESPONSE)
-_REPLACES = "instr(submission, '\"replaces\":') > 0"  # in canonical JSON, quotes within text are escaped
-_ANSWERS = (
-    f"SELECT position, outcome, {_REPLACES} FROM said JOIN outcome USING (position)"  # noqa: S608 - our own words
-    " WHERE outcome.kind <> 'result' AND position <= ? ORDER BY position"
-)
-_RESULTS = (
-    f"SELECT position, outcome, sender, {_REPLACES} FROM outcome JOIN said USING (position)"  # noqa: S608 - our own words
-    " WHERE trade IS NOT NULL AND position <= ? ORDER BY trade, position, outcome.rowid"
-)
 
 _MAY_BE_ALONE = (TradeStatus.UNMATCHED, TradeStatus.CANCELLED)
 
@@ -72,7 +64,7 @@ class _Answers:
         self._counted = counted
 
     def take_all(self, connection: sqlite3.Connection, upto: int) -> None:
-        with closing(connection.execute(_ANSWERS, (upto,))) as rows:
+        with closing(outcome_table.iter_answers(connection, upto)) as rows:
             for position, text, replaces in rows:
                 answered = _read(ANSWERED, text, position)
                 if answered.kind == "receipt":
@@ -128,7 +120,7 @@ class _Results:
         self, connection: sqlite3.Connection, upto: int
     ) -> Generator[tuple[str, Trade, str | None], None, None]:
         name, trade, partners = "", Trade(), _Partners(self._halves, "", None)
-        with closing(connection.execute(_RESULTS, (upto,))) as rows:
+        with closing(outcome_table.iter_results_by_trade(connection, upto)) as rows:
             for position, text, sender, replaces in rows:
                 told = _read(TOLD, text, position)
                 if told.trade != name:

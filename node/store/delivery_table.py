@@ -12,7 +12,7 @@ import sqlite3
 import time
 from collections.abc import Iterable, Sequence
 from contextlib import closing
-from typing import Any
+from typing import Any, NamedTuple
 
 from node.store.destroyed_rows import destroy
 from node.store.sealed_days import SealedDays
@@ -33,6 +33,15 @@ _ANSWERS = (
 _ABOUT = """source IN (
     SELECT source FROM said JOIN reference USING (position) WHERE reference.reference = ?3
     UNION SELECT source FROM refused WHERE reference = ?3)"""
+
+
+class DeliveryKeys(NamedTuple):
+    """A delivery's place in the queue, and the outcome and the client's message that it is about."""
+
+    number: int
+    client: str
+    outcome: str
+    source: str
 
 
 def insert(connection: sqlite3.Connection, row: tuple[object, ...]) -> None:
@@ -216,3 +225,115 @@ def queued_between(connection: sqlite3.Connection, client: str, since: int, unti
         "SELECT queued, bytes FROM delivery WHERE client = ? AND queued >= ? AND queued < ? ORDER BY number"
     )
     return connection.execute(query, (client, since, until))
+
+
+def find(connection: sqlite3.Connection, delivery_id: str) -> DeliveryKeys | None:
+    """Return the keys of the delivery with an id."""
+    rows = each(connection, "SELECT number, client, outcome, source FROM delivery WHERE id = ?", delivery_id)
+    return DeliveryKeys(*rows[0]) if rows else None
+
+
+def content_of(connection: sqlite3.Connection, number: int) -> tuple[str, str, bytes]:
+    """Return id, kind and bytes of the delivery with a number."""
+    ((name, kind, raw),) = each(connection, "SELECT id, kind, bytes FROM delivery WHERE number = ?", number)
+    return name, kind, raw
+
+
+def first_waiting(connection: sqlite3.Connection, client: str) -> int | None:
+    """Return the number of a client's first delivery that is not done."""
+    query = "SELECT number FROM delivery WHERE client = ? AND delivered IS NULL ORDER BY number LIMIT 1"
+    return next((number for (number,) in each(connection, query, client)), None)
+
+
+def waiting_after(connection: sqlite3.Connection, client: str, number: int, limit: int) -> list[Any]:
+    """Return id, client, kind and bytes of a client's deliveries after a number that are not done."""
+    query = """SELECT id, client, kind, bytes FROM delivery
+        WHERE client = ? AND delivered IS NULL AND number > ? ORDER BY number LIMIT ?"""
+    return each(connection, query, client, number, limit)
+
+
+def last_numbers_after(connection: sqlite3.Connection, number: int) -> dict[str, int]:
+    """Return the last number of each client that has a delivery after a number."""
+    query = "SELECT client, MAX(number) FROM delivery WHERE number > ? GROUP BY client"
+    return dict(each(connection, query, number))
+
+
+def with_trades(
+    connection: sqlite3.Connection, clients: Iterable[str], after: int, until: int, limit: int
+) -> list[Any]:
+    """Return number, id, client, kind and trade of some clients' deliveries between two numbers."""
+    query = """SELECT number, id, client, kind, (SELECT trade FROM outcome WHERE id = delivery.outcome)
+        FROM delivery WHERE number > ? AND number <= ? AND client IN (SELECT value FROM json_each(?))
+        ORDER BY number LIMIT ?"""
+    return each(connection, query, after, until, json.dumps(sorted(clients)), limit)
+
+
+def answers_to(connection: sqlite3.Connection, source: str, client: str) -> list[Any]:
+    """Return id, kind, status and whether it is done, of the first 1,000 answers to a client's message."""
+    query = """SELECT id, kind, status, delivered IS NOT NULL FROM delivery
+        WHERE source = ? AND client = ? AND kind <> 'copy' ORDER BY number LIMIT 1000"""
+    return each(connection, query, source, client)
+
+
+def all_about(connection: sqlite3.Connection, source: str) -> list[Any]:
+    """Return id, client, kind, status, both times, bytes and HELD_BACK of the deliveries about a message."""
+    query = f"""SELECT id, client, kind, status, queued, delivered, bytes, {HELD_BACK} FROM delivery
+        WHERE source = ? ORDER BY number"""  # noqa: S608 - a constant
+    return each(connection, query, source)
+
+
+def has_refusal(connection: sqlite3.Connection, source: str, client: str) -> bool:
+    """Return whether a rejection of a client's message was queued."""
+    query = "SELECT 1 FROM delivery WHERE source = ? AND client = ? AND kind = 'refusal' LIMIT 1"
+    return bool(each(connection, query, source, client))
+
+
+def has_direct_answer(connection: sqlite3.Connection, source: str, client: str, raw: int) -> bool:
+    """Return whether the node itself rejected or only recorded a message of arrival `raw`."""
+    # The id of such an answer names the arrival.
+    query = """SELECT 1 FROM delivery WHERE source = ? AND client = ?
+        AND (kind = 'refusal' OR id GLOB '*-noted-*') AND id GLOB '*-' || ? || '-[0-9]*' LIMIT 1"""
+    return bool(each(connection, query, source, client, raw))
+
+
+def refused_naming(connection: sqlite3.Connection, text: bytes, limit: int) -> list[str]:
+    """Return the sources of the last rejections that contain a text. Needs the SQL function `names`."""
+    query = (
+        "SELECT source FROM delivery WHERE kind = 'refusal' AND names(bytes, ?) ORDER BY number DESC LIMIT ?"
+    )
+    return [source for (source,) in each(connection, query, text, limit)]
+
+
+def answered_naming(connection: sqlite3.Connection, text: bytes, raw: int) -> list[str]:
+    """Return the sources in an arrival whose answers contain a text. Needs the SQL function `names`."""
+    query = """SELECT DISTINCT source FROM delivery WHERE names(bytes, ?)
+        AND source IN (SELECT source FROM submission WHERE raw = ?)"""
+    return [source for (source,) in each(connection, query, text, raw)]
+
+
+def count_refused_among_ordered(connection: sqlite3.Connection) -> int:
+    """Return how many messages were rejected in files whose other messages reached the ledger."""
+    query = """SELECT COUNT(DISTINCT delivery.id) FROM delivery JOIN submission USING (source, client)
+        JOIN raw ON raw.id = submission.raw WHERE kind = 'refusal' AND state = 'ordered'"""
+    return int(each(connection, query)[0][0])
+
+
+def count_from(connection: sqlite3.Connection, number: int) -> list[tuple[str, int]]:
+    """Return how many deliveries each client has from a number on, except those held back."""
+    # With a +, the rows from that number on are read in order, and not those of a client.
+    query = f"SELECT client, COUNT(*) FROM delivery WHERE number >= ? AND NOT {HELD_BACK} GROUP BY +client"  # noqa: S608 - a constant
+    return each(connection, query, number)
+
+
+def count_queues(connection: sqlite3.Connection) -> list[Any]:
+    """Return each client's counts of waiting, done and held-back deliveries, and the oldest waiting time."""
+    query = f"""SELECT client, SUM(delivered IS NULL), COUNT(delivered) - SUM({HELD_BACK}), SUM({HELD_BACK}),
+        MIN(CASE WHEN delivered IS NULL THEN queued END) FROM delivery GROUP BY client ORDER BY client
+    """  # noqa: S608 - a constant
+    return each(connection, query)
+
+
+def count_waiting_queues(connection: sqlite3.Connection) -> list[tuple[str, int, int]]:
+    """Return each client with waiting deliveries, their count, and when the oldest was queued."""
+    query = "SELECT client, COUNT(*), MIN(queued) FROM delivery WHERE delivered IS NULL GROUP BY client"
+    return each(connection, query)

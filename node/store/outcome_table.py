@@ -7,6 +7,8 @@ from collections.abc import Iterable, Iterator
 from canonical.result import OUTCOME, AnyOutcome, FundState, Result
 from node.store.store import each
 
+_REPLACES = "instr(submission, '\"replaces\":') > 0"  # in canonical JSON, quotes within text are escaped
+
 
 def insert(connection: sqlite3.Connection, outcome: AnyOutcome, text: bytes) -> None:
     """Store an outcome. text: its canonical bytes."""
@@ -167,6 +169,52 @@ def open_assigned_trades(connection: sqlite3.Connection, institution: str, limit
             ORDER BY position DESC LIMIT 1), '') NOT IN ('MAGR', 'CANC', 'CANA')
         ORDER BY last DESC"""
     return [trade for (trade,) in each(connection, query, institution, limit)]
+
+
+def released_mismatches(connection: sqlite3.Connection, trades: list[str]) -> Iterator[Result]:
+    """Return the released results of some trades that report a mismatch, in order."""
+    query = """SELECT outcome FROM outcome JOIN decided USING (position)
+        WHERE trade IN (SELECT value FROM json_each(?)) AND kind = 'result' AND status = 'MISM'
+        AND finality IN ('final', 'provisional') ORDER BY position"""
+    return _results(connection, query, json.dumps(trades))
+
+
+def cancelled_at(connection: sqlite3.Connection, position: int) -> list[str]:
+    """Return the trades that are gone from the matching state and were last cancelled at a position."""
+    query = """SELECT DISTINCT trade FROM outcome AS told WHERE position = ? AND status IN ('CANC', 'CANA')
+        AND NOT EXISTS (SELECT 1 FROM state WHERE key = 'half/' || told.trade)
+        AND NOT EXISTS (SELECT 1 FROM outcome AS later WHERE later.trade = told.trade
+            AND later.position > told.position AND later.status IN ('CANC', 'CANA'))"""
+    return [trade for (trade,) in each(connection, query, position)]
+
+
+def list_unreleased(connection: sqlite3.Connection, *, disputed: bool) -> list[tuple[str, int]]:
+    """Return the trades whose last result awaits the other node, or is disputed, with its ledger time."""
+    # The conditions repeat those of the partial indexes on `decided`.
+    which = (
+        "finality = 'disputed'" if disputed else "finality IN ('open', 'provisional') AND finality = 'open'"
+    )
+    query = f"""SELECT trade,
+            (SELECT time FROM main.archive WHERE first <= position ORDER BY first DESC LIMIT 1)
+        FROM decided CROSS JOIN outcome USING (position) WHERE {which} AND +trade IS NOT NULL
+        AND NOT EXISTS (SELECT 1 FROM outcome AS later
+            WHERE later.trade = outcome.trade AND later.position > outcome.position)
+    """  # noqa: S608 - constants
+    return each(connection, query)
+
+
+def iter_answers(connection: sqlite3.Connection, upto: int) -> sqlite3.Cursor:
+    """Iterate over receipts and rejections up to a position: position, JSON, whether the entry replaces."""
+    query = f"""SELECT position, outcome, {_REPLACES} FROM said JOIN outcome USING (position)
+        WHERE outcome.kind <> 'result' AND position <= ? ORDER BY position"""  # noqa: S608 - a constant
+    return connection.execute(query, (upto,))
+
+
+def iter_results_by_trade(connection: sqlite3.Connection, upto: int) -> sqlite3.Cursor:
+    """Iterate over results up to a position: position, JSON, the entry's sender, whether it replaces."""
+    query = f"""SELECT position, outcome, sender, {_REPLACES} FROM outcome JOIN said USING (position)
+        WHERE trade IS NOT NULL AND position <= ? ORDER BY trade, position, outcome.rowid"""  # noqa: S608 - a constant
+    return connection.execute(query, (upto,))
 
 
 def _results(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[Result]:

@@ -3,7 +3,7 @@
 import json
 import sqlite3
 from collections.abc import Iterable, Iterator
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from canonical.submission import SUBMISSION, Submission
 from node.store.store import each
@@ -220,6 +220,93 @@ def dependent_entries(
     rows = each(connection, query)
     connection.execute("DROP TABLE leaning")
     return rows
+
+
+def rows_of(connection: sqlite3.Connection, source: str) -> list[SaidRow]:
+    """Return the rows of a client's message in ledger order: several SPs may have carried it."""
+    query = "SELECT * FROM said WHERE source = ? ORDER BY position"
+    return [SaidRow(*row) for row in each(connection, query, source)]
+
+
+def submissions_by(
+    connection: sqlite3.Connection, source: str, sender: str, *, accepted: bool = False
+) -> list[tuple[int, Submission]]:
+    """Return a sender's valid submissions of a message, with positions. accepted: except rejected ones."""
+    query = """SELECT position, submission FROM said WHERE source = ? AND sender = ? AND fault IS NULL
+        AND NOT (? AND EXISTS (
+            SELECT 1 FROM outcome WHERE position = said.position AND kind = 'rejection'))"""
+    rows = each(connection, query, source, sender, accepted)
+    return [(position, SUBMISSION.validate_json(text)) for position, text in rows]
+
+
+def texts_from(connection: sqlite3.Connection, position: int, sender: str) -> list[tuple[int, str]]:
+    """Return position and JSON of a sender's valid submissions from a position on."""
+    query = "SELECT position, submission FROM said WHERE position >= ? AND sender = ? AND fault IS NULL"
+    return each(connection, query, position, sender)
+
+
+def messages_before(connection: sqlite3.Connection, before: int, limit: int) -> list[Any]:
+    """Return position, broker, investor, kind, reference and sender of messages, the latest first.
+
+    limit: of submissions, each of which may hold several messages.
+    """
+    query = """SELECT position, value ->> '$.broker.lei', value ->> '$.investor.lei', value ->> 'kind',
+            value ->> 'reference', sender
+        FROM (SELECT position, sender, submission FROM said
+            WHERE position < ? AND fault IS NULL ORDER BY position DESC LIMIT ?) AS said,
+            json_each(said.submission, '$.messages') AS message
+        ORDER BY position DESC, message.key"""
+    return each(connection, query, before, limit)
+
+
+def last_of_day(
+    connection: sqlite3.Connection, position: int, sender: str, limit: int
+) -> tuple[int, str | None] | None:
+    """Return position and ISIN of a sender's last submission under the day secret of a position.
+
+    Reminders do not count. limit: how many of the day's last submissions are searched.
+    """
+    query = """SELECT latest.position, json_extract(said.submission, '$.messages[0].terms.instrument.isin')
+        FROM (SELECT position, sender FROM said WHERE key_id = (SELECT key_id FROM said WHERE position = ?)
+            ORDER BY position DESC LIMIT ?) AS latest
+        JOIN said USING (position)
+        WHERE latest.sender = ? AND instr(said.submission, '"kind":"reminder"') = 0
+        ORDER BY latest.position DESC LIMIT 1"""
+    return next(iter(each(connection, query, position, limit, sender)), None)
+
+
+def sources_called(connection: sqlite3.Connection, name: str) -> list[str]:
+    """Return the sources of the messages with a reference or its short form."""
+    query = "SELECT source FROM reference JOIN said USING (position) WHERE reference = ?1 OR short = ?1"
+    return [source for (source,) in each(connection, query, name)]
+
+
+def arrivals_with(connection: sqlite3.Connection, reference: str, sender: str) -> list[Any]:
+    """Return client, mapping, source, JSON, origin and raw bytes of a sender's messages, the latest first."""
+    query = """SELECT submission.client, submission.mapping, source, said.submission, raw.origin, raw.bytes
+        FROM reference JOIN said USING (position)
+        JOIN submission USING (source) JOIN raw ON raw.id = submission.raw
+        WHERE reference.reference = ? AND reference.sender = ? ORDER BY position DESC"""
+    return each(connection, query, reference, sender)
+
+
+def undecided_naming(connection: sqlite3.Connection, text: bytes, limit: int) -> list[str]:
+    """Return ordered sources that contain a text and have no row here yet. Needs the SQL function `names`."""
+    query = """SELECT source FROM raw JOIN submission ON raw.id = raw
+        WHERE state = 'ordered' AND names(bytes, ?) AND source NOT IN (SELECT source FROM said)
+        ORDER BY raw.id DESC LIMIT ?"""
+    return [source for (source,) in each(connection, query, text, limit)]
+
+
+def count_open_without_sender(connection: sqlite3.Connection, sp: str) -> int:
+    """Return how many messages of open trades came through `sp` from an unknown client."""
+    query = """SELECT COUNT(DISTINCT said.source)
+        FROM state, json_each(state.value, '$.statements') AS statement
+        JOIN said ON said.source = json_extract(statement.value, '$.source.raw')
+        WHERE state.key >= 'half/' AND state.key < 'half0' AND state.class = 'Half'
+        AND NOT COALESCE(json_extract(state.value, '$.agreed'), 0) AND said.sp = ? AND said.fault IS NULL
+        AND NOT EXISTS (SELECT 1 FROM submission WHERE submission.source = said.source)"""
+    return int(each(connection, query, sp)[0][0])
 
 
 def _submissions(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[Submission]:

@@ -20,7 +20,15 @@ from node.store.sealed_days import read_store
 from node.store.store import STORE_FILE, each
 from node.trade_index.file import empty, leave_no_trace, note_trace, writing
 from node.trade_index.heard import Halves, Heard, ToldAt
-from node.trade_index.moment import Known, Moment, has, known_in, unsettled_in
+from node.trade_index.moment import (
+    Known,
+    Moment,
+    has,
+    known_in,
+    lacking_result,
+    outcomes_back_from,
+    unsettled_in,
+)
 from node.trade_index.names import keep_names
 from node.trade_index.rows import Rows
 from node.trade_index.stored_trade import Times
@@ -32,16 +40,7 @@ NEWS_MAX = 10_000  # so many new ones are read in any case, in a second or two
 HALVES_AT_ONCE = 5_000  # of which is asked whether the store still has them
 
 _SHREDS = """SELECT 1 FROM act WHERE position > ? AND act LIKE '{"act":"shred"%' LIMIT 1"""
-_TOLD = """
-    SELECT rowid, position, kind, trade, CASE WHEN kind IN ('result', 'receipt') THEN outcome END
-    FROM outcome
-    WHERE rowid <= ? AND rowid > ? ORDER BY rowid DESC LIMIT ?
-"""
 _GONE = "SELECT value FROM json_each(?) WHERE NOT EXISTS (SELECT 1 FROM state WHERE key = 'half/' || value)"
-_UNTOLD = """
-    SELECT value ->> 0 FROM json_each(?) WHERE NOT EXISTS (
-        SELECT 1 FROM outcome WHERE trade = value ->> 0 AND position = value ->> 1)
-"""
 
 
 def catch_up(index: sqlite3.Connection, view: View, seconds_max: float) -> Filled:
@@ -66,9 +65,8 @@ def filled(index: sqlite3.Connection, view: View) -> Filled:
     row = index.execute("SELECT high FROM gap ORDER BY high DESC LIMIT 1").fetchone()
     if row is None:
         return Filled(None)
-    query = "SELECT position FROM outcome WHERE rowid <= ? ORDER BY rowid DESC LIMIT 1"
-    found = view.connection.execute(query, (row[0],)).fetchone()
-    told = Times(view.connection).at(found[0]) if found is not None else 0
+    found = outcomes_back_from(view.connection, row[0], 0, 1)
+    told = Times(view.connection).at(found[0][1]) if found else 0
     return Filled(on_the_clock(told, view.network.time_zone).date() + timedelta(days=1))
 
 
@@ -126,7 +124,7 @@ class _Look:
         if gap is None:
             return False
         high, low = gap
-        told = each(self._store, _TOLD, high, low, ROWS_AT_ONCE)
+        told = outcomes_back_from(self._store, high, low, ROWS_AT_ONCE)
         is_new = high == self._moment.last  # nothing of it was read before
         self._write(Heard(row[1:] for row in told), None if is_new else high)
         self._index.execute("DELETE FROM gap WHERE high = ?", (high,))
@@ -174,10 +172,11 @@ class _Look:
         """Halves that the store has no more, and trades of which it has not what was last told."""
         halves = [name for (name,) in each(self._index, "SELECT id FROM half")]
         trades = each(self._index, "SELECT id, changed FROM shown WHERE changed IS NOT NULL")
-        for query, asked in ((_GONE, halves), (_UNTOLD, trades)):
-            for first in range(0, len(asked), HALVES_AT_ONCE):
-                some = json.dumps(asked[first : first + HALVES_AT_ONCE])
-                yield from (name for (name,) in each(self._store, query, some))
+        for first in range(0, len(halves), HALVES_AT_ONCE):
+            some = json.dumps(halves[first : first + HALVES_AT_ONCE])
+            yield from (name for (name,) in each(self._store, _GONE, some))
+        for first in range(0, len(trades), HALVES_AT_ONCE):
+            yield from lacking_result(self._store, trades[first : first + HALVES_AT_ONCE])
 
     def _settled(self) -> set[int]:
         """The positions of decisions that have become final, or are not any more."""

@@ -2,11 +2,11 @@
 
 import json
 import sqlite3
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from node.store.store import each
-from node.trade_index.heard import Halves, Heard
+from node.trade_index.heard import Halves, Heard, ToldAt
 
 Known = Mapping[str, Any]
 """What was last seen of a store: its last outcome and block, its acts, and what custodians were told."""
@@ -32,6 +32,17 @@ _TOLD_AT = "SELECT trade FROM outcome WHERE position IN (SELECT value FROM json_
 _HEARD_AT = """
     SELECT position, kind, trade, outcome FROM outcome
     WHERE position IN (SELECT value FROM json_each(?)) AND kind IN ('result', 'receipt')
+"""
+_BETWEEN = (
+    "SELECT position, MAX(kind = 'result') FROM outcome WHERE rowid > ? AND rowid <= ? GROUP BY position"
+)
+_BACK_FROM = """
+    SELECT rowid, position, kind, trade, CASE WHEN kind IN ('result', 'receipt') THEN outcome END
+    FROM outcome WHERE rowid <= ? AND rowid > ? ORDER BY rowid DESC LIMIT ?
+"""
+_WITHOUT_RESULT = """
+    SELECT value ->> 0 FROM json_each(?) WHERE NOT EXISTS (
+        SELECT 1 FROM outcome WHERE trade = value ->> 0 AND position = value ->> 1)
 """
 _MARKS = "SELECT name, value FROM mark WHERE name IN ('last', 'block', 'acts', 'custodians')"
 _WERE_UNSETTLED = "SELECT position, finality FROM unsettled"
@@ -70,6 +81,20 @@ class Moment:
     def heard_at(self, positions: Iterable[int]) -> Heard:
         """The outcomes at some positions."""
         return Heard(each(self.store, _HEARD_AT, json.dumps(list(positions))))
+
+    def positions_after(self, rowid: int) -> dict[int, bool]:
+        """Return the positions of the outcomes after a row, each with whether it has a result."""
+        return {one: bool(has_result) for one, has_result in each(self.store, _BETWEEN, rowid, self.last)}
+
+
+def outcomes_back_from(store: sqlite3.Connection, high: int, low: int, limit: int) -> list[Any]:
+    """Return rowid, position, kind, trade and JSON of the outcomes from row `high` down to after `low`."""
+    return each(store, _BACK_FROM, high, low, limit)
+
+
+def lacking_result(store: sqlite3.Connection, results: Sequence[ToldAt]) -> list[str]:
+    """Return the trades whose result at the given position the store does not have."""
+    return [name for (name,) in each(store, _WITHOUT_RESULT, json.dumps(results))]
 
 
 def known_in(index: sqlite3.Connection) -> Known:

@@ -31,9 +31,6 @@ UNDER_WAY = 5  # messages that are waited for: with fewer of them nothing is lef
 LEFT_SECONDS = 3.0  # at most: what the nodes have not confirmed was released to nobody
 LATE_SECONDS = 0.3  # for so long a new trade may wait for the other side's word
 
-_HEARD = """
-    SELECT position, MAX(kind = 'result') FROM outcome WHERE rowid > ? AND rowid <= ? GROUP BY position
-"""
 
 Place = tuple[int, str, str, str]
 """What trades are counted by: trade date, broker, investor and status."""
@@ -100,7 +97,7 @@ class News:
         seen = self._known["last"][0]
         if moment.last - seen > ROWS_MAX:
             return False
-        heard = {one: bool(told) for one, told in each(view.connection, _HEARD, seen, moment.last)}
+        heard = moment.positions_after(seen)
         heard |= dict.fromkeys(moment.settled_since(self._unsettled) - heard.keys(), True)
         heard |= {one: told for one, (_, told) in self._left.items()}
         self._left = self._to_leave(heard, moment)

@@ -103,10 +103,7 @@ CONNECTIONS = "node/store/connections.py"
 # Code outside canonical/ imports the matching versions' names from the facade.
 MATCHING = "canonical.contracts.matching"
 FACADE = "canonical.contracts.facade"
-BESIDE_THE_FACADE = (
-    *("node/inspection/*", "node/trade_index/*", "node/stats/*", "node/api/*", "node/overview/*"),
-    *("node/monitoring/unmatched.py", "node/settlement/*", "node/acts/*", "node/desk/*"),
-)
+BESIDE_THE_FACADE = ("node/settlement/*", "node/acts/*", "node/desk/*")
 
 FILE_LINES = 500
 FUNCTION_LINES = 50

@@ -12,7 +12,7 @@ from typing import Final
 
 from canonical.answer_status import AnswerStatus
 from node.inspection.refused import refused_messages
-from node.inspection.trades import trades_where
+from node.inspection.trades import trades_after
 from node.inspection.view import View, network_now, reading
 from node.network.loading import load_network
 from node.setup.settings import NodeSettings
@@ -109,7 +109,7 @@ class Practice:
         last = said_table.last_position(view.connection)
         if last == self._read:
             return []
-        found = trades_where(view, "position > ?", self._read)
+        found = trades_after(view, self._read)
         self._read = last
         return found[::-1]
 
