@@ -29,14 +29,13 @@ def standing_of(view: View, institution: str, trade: str) -> Standing | None:
 
     None where the institution is no side of it, the nodes still compare, or it alone has spoken.
     """
+    half = view.record(half_key(trade), Half)
     stored, told = read_trade(view.connection, trade), released(view, trade)
-    if stored is None or not stored.halves or told.awaited:
-        return None
-    half, status = stored.halves[0], stored.summary.status
-    if institution not in (half.broker, half.investor):
+    if half is None or stored is None or institution not in (half.broker, half.investor) or told.awaited:
         return None
     role = Role.BROKER if institution == half.broker else Role.INVESTOR
-    other = stored.halves[1] if len(stored.halves) > 1 else None
+    status = stored.summary.status
+    other = view.record(half_key(half.other), Half) if half.other is not None else None
     meant = partner_of(view, half.id) if other is None and status is TradeStatus.UNMATCHED else None
     if told.last is None and half.role is role and meant is None:
         return None

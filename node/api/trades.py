@@ -9,6 +9,7 @@ from canonical.contracts.facade import (
     OfAccount,
     Statement,
     account_of,
+    half_key,
     lines_key,
     lines_of,
     unheard,
@@ -77,8 +78,7 @@ def listed_trade(view: View, rights: Rights, name: str) -> ListedTrade | None:
 
 def _heard(view: View, hears: Hearing, name: str) -> TradeShown | None:
     other = Role.BROKER if hears.role is Role.INVESTOR else Role.INVESTOR
-    stored = read_trade(view.connection, name) if hears.at_once else None
-    standing = _said(view, stored.halves, other, hears.role) if stored is not None else ()
+    standing = _said(view, _halves(view, name), other, hears.role) if hears.at_once else ()
     return heard_trade(view, hears, name, standing)
 
 
@@ -102,7 +102,7 @@ def trade_shown(view: View, rights: Rights, reference: str) -> TradeShown | None
         return None
     stored, *others = found
     told = released(view, stored.summary.id)
-    trade, halves, last = _listed(view, stored, told), stored.halves, told.last
+    trade, halves, last = _listed(view, stored, told), _halves(view, stored.summary.id), told.last
     reader = Role.BROKER if rights.institution == trade.broker_lei else Role.INVESTOR
     return TradeShown(
         trade=trade,
@@ -131,6 +131,12 @@ def _heard_by_name(view: View, rights: Rights, hears: Hearing, reference: str) -
 def _is_own(view: View, rights: Rights, name: str) -> bool:
     """Whether a trade is of the reader's institution. No more is read of others, however large they are."""
     return rights.institution in (sides_of(view, name) or ())
+
+
+def _halves(view: View, trade: str) -> list[Half]:
+    half = view.record(half_key(trade), Half)
+    other = view.record(half_key(half.other), Half) if half is not None and half.other else None
+    return [one for one in (half, other) if one is not None]
 
 
 def _said(view: View, halves: Sequence[Half], role: Role, reader: Role) -> tuple[SaidOfTrade, ...]:

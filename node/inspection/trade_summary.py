@@ -6,19 +6,20 @@ halves (what each side has sent), and has the id of the earlier one.
 
 import json
 import sqlite3
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date
 from decimal import Decimal
 from typing import NamedTuple
 
-from canonical.contracts.facade import Half, Trade, Values, block_of, half_key, trade_key
+from canonical.contracts.facade import Half, Trade, Values, trade_key
 from canonical.message import Role
-from canonical.result import Result, Source, TradeStatus
+from canonical.result import Result, TradeStatus
 from canonical.trade import Side
 from node.contracts.results import UNKNOWN
 from node.history.own_names import own_names
 from node.history.trade_results import Progress, find_last, has_results, read_progress
+from node.inspection.half_outline import HalfOutline, read_halves
 from node.store.store import each
 
 OPEN = (
@@ -30,7 +31,6 @@ OPEN = (
 )
 """The statuses in which somebody has yet to act. Of an unknown trade nobody can say so."""
 
-_RECORDS = "SELECT state.value FROM json_each(?) AS asked CROSS JOIN state ON state.key = asked.value"
 _DECIDED = (
     "SELECT position, finality, contract FROM decided WHERE position IN (SELECT value FROM json_each(?))"
 )
@@ -72,7 +72,7 @@ class StoredTrade(NamedTuple):
     """A trade's summary with its halves, the earlier one first. A cancelled trade has no halves."""
 
     summary: TradeSummary
-    halves: tuple[Half, ...]
+    halves: tuple[HalfOutline, ...]
 
 
 def read_trade(connection: sqlite3.Connection, name: str, *, unreleased: bool = False) -> StoredTrade | None:
@@ -92,15 +92,11 @@ def read_trade(connection: sqlite3.Connection, name: str, *, unreleased: bool = 
     return _summarize_all(connection, [halves], {name: progress})[0]
 
 
-def read_trades(connection: sqlite3.Connection, trades: Sequence[tuple[Half, ...]]) -> list[StoredTrade]:
+def read_trades(
+    connection: sqlite3.Connection, trades: Sequence[tuple[HalfOutline, ...]]
+) -> list[StoredTrade]:
     """Read many trades at once as they were released, each given by its halves."""
     return _summarize_all(connection, trades, read_progress(connection, (halves[0].id for halves in trades)))
-
-
-def read_halves(connection: sqlite3.Connection, names: Iterable[str]) -> dict[str, Half]:
-    """Return the halves with these ids that the matching state still holds."""
-    rows = each(connection, _RECORDS, json.dumps([half_key(name) for name in names]))
-    return {half.id: half for half in (Half.model_validate_json(text) for (text,) in rows)}
 
 
 def is_lost(connection: sqlite3.Connection, half: Half) -> bool:
@@ -111,14 +107,14 @@ def is_lost(connection: sqlite3.Connection, half: Half) -> bool:
 
 def _read_own_progress(connection: sqlite3.Connection, name: str) -> Progress:
     """Return a trade's progress according to this node's matching state."""
-    for (text,) in each(connection, _RECORDS, json.dumps([trade_key(name)])):
+    for (text,) in each(connection, "SELECT value FROM state WHERE key = ?", trade_key(name)):
         trade = Trade.model_validate_json(text)
         return Progress(trade.status, None, trade.matched, len(trade.funds))
     return _UNMATCHED
 
 
 def _summarize_all(
-    connection: sqlite3.Connection, trades: Sequence[tuple[Half, ...]], progress: dict[str, Progress]
+    connection: sqlite3.Connection, trades: Sequence[tuple[HalfOutline, ...]], progress: dict[str, Progress]
 ) -> list[StoredTrade]:
     positions = json.dumps([halves[0].opened for halves in trades])
     openings = {position: rest for position, *rest in each(connection, _DECIDED, positions)}
@@ -133,13 +129,14 @@ def _summarize_all(
             now = now._replace(status=TradeStatus.UNKNOWN)
         if not now.funds_total and contract is not None and not contract.startswith(_COUNT_NO_LONE_FUNDS):
             now = now._replace(funds_total=max((one.funds for one in first.statements), default=0))
-        sources = [statement.source for half in halves for statement in half.statements]
-        summary = _summarize(connection, first, now, sources, block_of(first) or {})
+        sources = [one.source for half in halves for one in half.statements]
+        said = [(one.author, one.reference, one.raw) for one in sources]
+        summary = _summarize(connection, first, now, said, first.block)
         found.append(StoredTrade(summary, halves))
     return found
 
 
-def _without_results(connection: sqlite3.Connection, first: Half) -> Progress:
+def _without_results(connection: sqlite3.Connection, first: HalfOutline) -> Progress:
     """Return the progress of a trade without a released result.
 
     An agreed trade loses its results if they name a side whose day is destroyed; it stays agreed.
@@ -151,20 +148,24 @@ def _without_results(connection: sqlite3.Connection, first: Half) -> Progress:
 
 def _summarize_cancelled(connection: sqlite3.Connection, last: Result) -> StoredTrade:
     progress = Progress(last.status, last.position, 0, 0)
-    return StoredTrade(_summarize(connection, last, progress, last.block.sources, {}), ())
+    said = [(one.author, one.reference, one.raw) for one in last.block.sources]
+    return StoredTrade(_summarize(connection, last, progress, said, {}), ())
 
 
 def _summarize(
     connection: sqlite3.Connection,
-    origin: Half | Result,
+    origin: HalfOutline | Result,
     progress: Progress,
-    sources: Sequence[Source],
+    said: Sequence[tuple[Role, str, str]],
     block: Values,
 ) -> TradeSummary:
-    name, opened = (origin.id, origin.opened) if isinstance(origin, Half) else (origin.trade, origin.position)
+    """Build a summary. said: author, reference and digest of each message that the trade rests on."""
+    name, opened = (
+        (origin.id, origin.opened) if isinstance(origin, HalfOutline) else (origin.trade, origin.position)
+    )
     terms = origin.terms
-    brokers = [(one.reference, one.raw) for one in sources if one.author is Role.BROKER]
-    investors = [(one.reference, one.raw) for one in sources if one.author is Role.INVESTOR]
+    brokers = [(reference, raw) for author, reference, raw in said if author is Role.BROKER]
+    investors = [(reference, raw) for author, reference, raw in said if author is Role.INVESTOR]
     return TradeSummary(
         id=name,
         broker=origin.broker,
@@ -178,7 +179,7 @@ def _summarize(
         price=Decimal(block["price"]) if "price" in block else None,
         currency=block.get("currency"),
         status=progress.status,
-        spoke=frozenset([source.author for source in sources]),
+        spoke=frozenset([author for author, _, _ in said]),
         opened=opened,
         changed=progress.changed,
         funds_matched=progress.funds_matched,

@@ -13,12 +13,13 @@ from typing import NamedTuple
 from pydantic_core import from_json
 
 from canonical.amounts import difference, plain, total
-from canonical.contracts.facade import Half, account_key, half_key
+from canonical.contracts.facade import account_key, half_key
 from canonical.message import Role
 from canonical.result import TradeStatus
 from canonical.settlement.next_step import Standing
 from canonical.trade import Side
 from node.history.trade_results import find_standing
+from node.inspection.half_outline import HalfOutline
 from node.inspection.trade_summary import TradeSummary
 from node.store.store import each
 from node.trade_index.settling import Standings
@@ -65,7 +66,7 @@ class Flow(NamedTuple):
     amount: str | None
 
 
-def read_funds(store: sqlite3.Connection, halves: Iterable[Half]) -> dict[str, HalfFunds]:
+def read_funds(store: sqlite3.Connection, halves: Iterable[HalfOutline]) -> dict[str, HalfFunds]:
     """Read the funds of many halves at once, by the id of the half."""
     found = {half.id: HalfFunds(half.role, {}, []) for half in halves}
     for name, kind, text in each(store, _RECORDS, json.dumps(list(found))):

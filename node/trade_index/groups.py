@@ -7,10 +7,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from typing import Any, NamedTuple
 
-from canonical.contracts.facade import Half
 from canonical.result import TradeStatus
 from node.history.trade_results import has_cancellation
-from node.inspection.trade_summary import StoredTrade, read_halves, read_trade, read_trades
+from node.inspection.half_outline import HalfOutline, read_halves
+from node.inspection.trade_summary import StoredTrade, read_trade, read_trades
 from node.trade_index.heard import ToldAt
 
 _ROWS_OF_HALVES = """
@@ -52,9 +52,9 @@ def read_groups(index: sqlite3.Connection, store: sqlite3.Connection, names: Ite
 
 def _connect(
     index: sqlite3.Connection, store: sqlite3.Connection, names: Iterable[str]
-) -> Iterator[tuple[dict[str, Half | None], dict[int, Row]]]:
+) -> Iterator[tuple[dict[str, HalfOutline | None], dict[int, Row]]]:
     """Yield each set of connected halves with its index rows. A half that the store has dropped is None."""
-    halves, rows = dict[str, Half | None](), dict[str, Row]()
+    halves, rows = dict[str, HalfOutline | None](), dict[str, Row]()
     near = defaultdict[str, set[str]](set)
     asked = list(names)
     while asked:
@@ -79,7 +79,7 @@ def _connect(
         yield together, before
 
 
-def _pairs(halves: Mapping[str, Half | None]) -> Iterator[tuple[Half, ...]]:
+def _pairs(halves: Mapping[str, HalfOutline | None]) -> Iterator[tuple[HalfOutline, ...]]:
     """Yield the halves of each trade, the earlier one first."""
     for half in filter(None, halves.values()):
         other = halves.get(half.other or "")

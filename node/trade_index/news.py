@@ -4,16 +4,19 @@ A node at its full rate agrees a hundred trades in a second. Who looks at the da
 counted here, and the file gets them in larger steps. Of open trades all is known that lists show.
 """
 
+import json
 import sqlite3
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from datetime import date
 from typing import NamedTuple
 
 from canonical.result import TradeStatus
-from node.history.trade_results import filter_unlike_details
+from node.history.trade_results import filter_unlike_details, read_progress
+from node.inspection.half_outline import HalfOutline, read_halves
+from node.inspection.trade_summary import TradeSummary
 from node.inspection.view import View
 from node.store.store import each
 from node.trade_index.following import has_gap
@@ -31,6 +34,11 @@ UNDER_WAY = 5  # messages that are waited for: with fewer of them nothing is lef
 LEFT_SECONDS = 3.0  # at most: what the nodes have not confirmed was released to nobody
 LATE_SECONDS = 0.3  # for so long a new trade may wait for the other side's word
 
+_WRITTEN = """
+    SELECT half.id, number, shown.id, other, relationship, trade_date, status
+    FROM json_each(?) AS asked CROSS JOIN half ON half.id = asked.value
+    CROSS JOIN shown ON number = half.trade CROSS JOIN trade USING (number)
+"""
 
 Place = tuple[int, str, str, str]
 """What trades are counted by: trade date, broker, investor and status."""
@@ -113,7 +121,9 @@ class News:
             before, self._rested_on = self._rested_on, outcomes.rests_on(agreed)  # receipts are left longer
             known = self._rested_on | before
             accepted = outcomes.accepted(view.connection, known).keys() - waiting.keys() - done
-            self._read(index, view.connection, accepted, done)
+            # Most of them were agreed a look ago: what they were paired with is asked, too.
+            had = (self._entries[name].halves for name in accepted if name in self._entries)
+            self._read(index, view.connection, accepted.union(*had) - done, done)
         except _UntoldError:
             self._written = {}
             return False
@@ -176,7 +186,12 @@ class News:
         while waiting:
             if waiting & done:
                 raise _UntoldError
-            groups, lost = read_groups(index, store, waiting), set[str]()
+            lost = set[str]()
+            for told, entry in self._just_agreed(index, store, waiting):
+                lost |= self._put(entry)
+                done |= entry.halves
+                agreed.add(told)
+            groups = read_groups(index, store, waiting - done)
             to_list = _read_listed(store, groups)
             for group in groups:
                 lost |= self._put(self._entry(group, to_list))
@@ -184,6 +199,29 @@ class News:
                 agreed.update(group.list_agreed())
             waiting = {half for half in lost if half not in self._entries}
         return agreed
+
+    def _just_agreed(
+        self, index: sqlite3.Connection, store: sqlite3.Connection, names: Iterable[str]
+    ) -> Iterator[tuple[ToldAt, _Entry]]:
+        """Yield the agreed trades among some halves that are only counted; their summaries are not needed."""
+        status, progress = TradeStatus.MATCH_AGREED, read_progress(store, names)
+        halves = read_halves(store, (name for name, one in progress.items() if one.status is status)).values()
+        may_fail = _may_fail(store, halves)
+        pairs = [
+            (one, {one.id, one.other})
+            for one in halves
+            if one.agreed and one.other and one.id not in may_fail
+        ]
+        rows = each(index, _WRITTEN, json.dumps([name for _, pair in pairs for name in pair]))
+        written = {half: row for half, *row in rows}
+        for one, pair in pairs:
+            before = [written[half] for half in pair if half in written]
+            if any({row[1], row[2] or one.id} - pair or row[5] == TradeStatus.UNKNOWN for row in before):
+                continue
+            place = one.terms.trade_date.toordinal(), one.broker, one.investor, status
+            self._opened.setdefault(place[:3], one.opened)
+            entry = _Entry(pair, [place], {row[0]: self._place(*row[3:]) for row in before}, {})
+            yield (one.id, progress[one.id].changed or 0), entry
 
     def _entry(self, group: Group, to_list: Mapping[str, NewTrade]) -> _Entry:
         before = {number: self._place(row[3], row[4], row[6]) for number, row in group.before.items()}
@@ -240,12 +278,17 @@ class News:
 
 
 def _read_listed(store: sqlite3.Connection, groups: Iterable[Group]) -> dict[str, NewTrade]:
-    """Read the trades that are open or would fail. The others, nearly all, are only counted."""
+    """Read the trades that are open or would fail. The others are only counted."""
     trades = [trade for group in groups for trade in group.trades]
-    may_fail = filter_instructed(store, (summary for summary, _ in trades), eventful=True)
-    may_fail |= filter_unlike_details(store, (summary.id for summary, _ in trades))
+    may_fail = _may_fail(store, [summary for summary, _ in trades])
     entries = read_entries(
         store, [one for one in trades if one.summary.is_open or one.summary.id in may_fail]
     )
     shown = (entry for entry in entries if entry.summary.is_open or entry.would_fail)
     return {entry.summary.id: NewTrade(listed(entry), entry.would_fail) for entry in shown}
+
+
+def _may_fail(store: sqlite3.Connection, trades: Collection[TradeSummary | HalfOutline]) -> set[str]:
+    """Return the ids of the trades whose instructions or settlement details need a closer look."""
+    eventful = filter_instructed(store, trades, eventful=True)
+    return eventful | filter_unlike_details(store, (trade.id for trade in trades))

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from canonical.result import TradeStatus, is_told_alone
 from canonical.settlement.next_step import Standing
 from node.history.trade_results import find_standing
+from node.inspection.half_outline import HalfOutline
 from node.inspection.trade_summary import TradeSummary
 from node.settlement.holds import HOLD
 from node.settlement.records import DELIVERED
@@ -42,7 +43,7 @@ Standings = Mapping[tuple[str, str], Told]
 
 
 def filter_instructed(
-    store: sqlite3.Connection, trades: Iterable[TradeSummary], *, eventful: bool = False
+    store: sqlite3.Connection, trades: Iterable[TradeSummary | HalfOutline], *, eventful: bool = False
 ) -> set[str]:
     """Return the ids of the trades with an instruction. eventful: one that was more than just sent."""
     if not each(store, "SELECT 1 FROM instruction LIMIT 1"):  # many nodes instruct no custodian

@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 from adapters.mapping.short_references import CHARACTERS, alias_of, fits
 from canonical.amounts import plain, total
-from canonical.contracts.facade import Half, block_of
 from canonical.identifiers import short_form
 from node.history.trade_results import filter_unlike_details
+from node.inspection.half_outline import HalfOutline
 from node.inspection.trade_summary import StoredTrade, TradeSummary
 from node.trade_index.flows import AGREED, ARE_AGREED, Flow, HalfFunds, flows_of, read_funds
 from node.trade_index.folded import folded
@@ -68,19 +68,19 @@ class Times:
         return time
 
 
-def _amount(flows: list[Flow], first: Half, currency: str | None) -> str | None:
+def _amount(flows: list[Flow], first: HalfOutline, currency: str | None) -> str | None:
     """Return the net of all funds by the side that sent first, else the gross; in the price's currency."""
     known = [flow for flow in flows if flow.standing in (AGREED, first.role) and flow.amount is not None]
     unit = currency or next((flow.currency for flow in known), None)
     if nets := [Decimal(flow.amount or 0) for flow in known if flow.currency == unit]:
         return plain(abs(total(nets)))
-    block = block_of(first) or {}
+    block = first.block
     if "gross" in block and " " not in block["gross"]:
         return block["gross"]
     return plain(Decimal(block["quantity"]) * Decimal(block["price"])) if block else None
 
 
-def _search_words(summary: TradeSummary, halves: Sequence[Half], funds: Iterable[HalfFunds]) -> str:
+def _search_words(summary: TradeSummary, halves: Sequence[HalfOutline], funds: Iterable[HalfFunds]) -> str:
     """Return a trade's security codes, accounts and references, with the short forms of long references."""
     codes = [code for code in (summary.isin, summary.japan_code) if code is not None]
     references = [] if halves else [*summary.broker_references, *summary.investor_references]
