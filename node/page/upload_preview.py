@@ -15,11 +15,11 @@ from node.clients.staff import staff_name
 from node.history.rejections import latest_rejection
 from node.inspection.view import View as Store
 from node.mappings.meanings import examples
+from node.overview.mistakes import mistake
 from node.page.showing import Sayings
 from node.page.views import Shown
 from node.sheets.changes import Outcome, PreviewedTrade
 from node.sheets.findings import Finding
-from node.sheets.japanese import mistake
 from node.sheets.meanings import IGNORED, QUANTITY_OF, label_of
 from node.sheets.plausibility import RECENT_DAYS, RECENT_TRADES_MAX, collect_prices, find_warnings
 from node.sheets.preview import Preview

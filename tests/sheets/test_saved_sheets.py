@@ -18,9 +18,9 @@ from canonical.problems import Problem, Rule
 from node.clients.code_lookup import Directory
 from node.clients.parsing import Parser
 from node.clients.staff import staff_client
+from node.overview.mistakes import mistake
 from node.page.showing import sayings
 from node.page.upload_preview import describe
-from node.sheets.japanese import mistake
 from node.sheets.values import read_date
 
 HEAD = ["銘柄コード", "売買", "約定日", "受渡日", "単価", "ファンド", "数量"]
