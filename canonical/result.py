@@ -266,19 +266,6 @@ AnyOutcome = Annotated[Receipt | Rejection | Result, Field(discriminator="kind")
 OUTCOME: TypeAdapter[AnyOutcome] = TypeAdapter(AnyOutcome)
 
 
-def is_reply_only(result: Result) -> bool:
-    """Return whether a result of an agreed trade answers one message instead of stating what was agreed.
-
-    That is a calculation request, a repetition of some funds, or other figures sent after an affirmation.
-    Results are attested and have no field that says so.
-    """
-    if result.status is not TradeStatus.MATCH_AGREED or result.waiting is not None:
-        return False
-    is_whole = 0 < sum(fund.status.is_matched for fund in result.funds) == len(result.funds)
-    differs = result.block.status is Status.MISMATCHED
-    return bool(result.requests) or differs or not is_whole or len(result.funds) != result.funds_total
-
-
 def result_id(contract: str, position: int, subject: str) -> str:
     """The id of what `contract` says about `subject` because of the entry at `position`."""
     text = f"yakujo result 1\n{contract}\n{position}\n{subject}"

@@ -79,7 +79,8 @@ def agreed_funds(
     before = [message for one in earlier for message in one.messages]
     funds: dict[str, list[FundState]] = {}
     for fund in result.funds:
-        funds.setdefault(account_key(fund.account), []).append(fund)
+        if fund.status.is_matched:  # the result that agrees a trade also lists a fund just withdrawn
+            funds.setdefault(account_key(fund.account), []).append(fund)
     return tuple(_agreed(result, states, said, before) for states in funds.values())
 
 

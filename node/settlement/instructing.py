@@ -19,7 +19,7 @@ from canonical.contracts.matching.v1.records import Half, half_key
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Party
 from canonical.message import Role
-from canonical.result import OUTCOME, Result, TradeStatus, is_reply_only
+from canonical.result import OUTCOME, Result, TradeStatus
 from canonical.settlement.agreed import agreed_funds
 from canonical.settlement.identifiers import unique_trade_identifier
 from canonical.settlement.instruction import Function, Movement, SettlementInstruction
@@ -31,6 +31,7 @@ from canonical.submission import SUBMISSION, Submission
 from canonical.trade import Side
 from node.clients.known_fields import is_known_to_all
 from node.clients.served import Served
+from node.history.trade_results import states_standing
 from node.outbound.deliveries import Deliveries
 from node.publishing.outbox import queue_public
 from node.register.register import Register
@@ -352,7 +353,7 @@ def _told(connection: sqlite3.Connection, trade: str) -> Result | None:
             return None
         result = OUTCOME.validate_json(outcome)
         assert isinstance(result, Result), "as asked for"
-        if result.status not in _STANDS and result.change is None and not is_reply_only(result):
+        if result.status not in _STANDS and states_standing(result):
             return result
     return None
 

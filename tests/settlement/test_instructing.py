@@ -6,15 +6,20 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_settings
-from founding import BROKER, INVESTOR, client
+from founding import BROKER, INVESTOR, SERVED, client, founded
 from memory_ledger import MemoryLedger
 from messages import report
 from native_words import broker_cancellation, response, split
 from scene import Scene, in_folder, running
 from test_native_consent import amended
+from trades import message
 
+from canonical.identifiers import FundAccount
+from canonical.message import Cancellation
 from node.api.trades import trade_shown
 from node.clients.reading_rights import Right, Rights
+from node.clients.staff import staff_name, written
+from node.desk.desk import Desk
 from node.inspection.view import View
 from node.settlement.shown import settling
 
@@ -132,3 +137,21 @@ async def test_each_fund_of_an_agreed_trade_is_instructed_once_by_each_side(scen
         rest = await custodians.told("sp2")
         standing = [*found(r":20C::SEME//(\S+)", anew), *found(r":20C::SEME//(\S+)", receives)[1:]]
         assert found(r":20C::PREV//(\S+)", rest) == standing
+
+
+async def test_a_trade_that_is_agreed_by_withdrawing_a_fund_is_instructed_without_it(scene: Scene):
+    for node in scene.nodes.values():
+        node.network = founded(SERVED, "matching/3", also=("F3",))
+        node.desk = Desk(node.settings, node.network)  # lets staff send canonical messages
+    common = {"broker": BROKER, "investor": INVESTOR, "links": {"client_order": "1"}}
+    confirmation = {"confirmation": "K-1", "block": False, "funds": ("F1 20000", "F2 10000", "F3 500")}
+    figures = message({**common, "calculation": "A-1", "block": False, "funds": ("F1 20000", "F2 10000")})
+    parties = {"broker": figures.broker, "investor": figures.investor}
+    withdrawal = Cancellation(reference="K-2", cancels="K-1", account=FundAccount(code="F3"), **parties)
+    async with running(scene):
+        custodians = Custodians(scene)
+        await scene.sp1.arrives(staff_name(BROKER), written((message({**common, **confirmation}),)))
+        await scene.sp2.arrives(staff_name(INVESTOR), written((figures,)))
+        assert await custodians.told("sp2") == []
+        await scene.sp1.arrives(staff_name(BROKER), written((withdrawal,)))
+        assert found(r":36B::SETT//UNIT/(\d+),", await custodians.told("sp2")) == ["20000", "10000"]
