@@ -21,7 +21,7 @@ from test_gate import (  # noqa: F401 - two are fixtures
     scene,
     send,
 )
-from test_sheets import pressed
+from test_sheets import pressed, previewed
 
 from node.desk import approving
 from node.desk.lapsed import list_lapses
@@ -45,7 +45,7 @@ def rows(action: str, name: str, number: int, commission: str) -> str:
 
 async def upload(firm: Firm, *lines: str) -> str:
     kept = await firm.browser.drop("/send", "b.csv", (NAMING + "".join(lines)).encode())
-    return (await pressed(firm.browser, (await firm.browser.get(kept.to)).text)).partition("sent=")[2]
+    return (await pressed(firm.browser, await previewed(firm.browser, kept.to))).partition("sent=")[2]
 
 
 async def approve(scene: Scene, firm: Firm) -> None:

@@ -99,10 +99,11 @@ async def decided(browser: Browser, text: str, choice: str) -> str:
 
 
 async def previewed(browser: Browser, place: str) -> str:
-    """Confirm the layout and every change; return the preview."""
-    return await decided(
-        browser, await decided(browser, await confirmed(browser, place), "replace"), "cancel"
-    )
+    """Confirm the layout, and give each question about a change its first answer; return the preview."""
+    text = await confirmed(browser, place)
+    for key, choice in re.findall(r'is-undecided".*?<button name="([^"]+)" value="(\w+)"', text, re.DOTALL):
+        text = (await browser.get((await browser.post(f"{place}/answers", **{key: choice})).to)).text
+    return text
 
 
 async def pressed(browser: Browser, text: str) -> str:

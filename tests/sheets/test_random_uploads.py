@@ -12,6 +12,7 @@ from uploading import answered, sent
 
 from canonical.submission import SUBMISSION
 from node.clients.staff import staff_name
+from node.desk.desk import Desk
 from node.register.ledger_time import machine_clock
 from node.replica.assembly import today_by
 
@@ -36,6 +37,7 @@ async def test_the_brokers_node_reads_the_same_trades_from_the_ledger(tmp_path: 
     scene = in_folder(tmp_path, MemoryLedger())
     for node in scene.nodes.values():
         node.network = founded(SERVED, "matching/3", also=("F3",))
+        node.desk = Desk(node.settings, node.network)
         node.today = today_by(node.network, machine_clock)()
     expected = []
     async with running(scene):
