@@ -148,10 +148,14 @@ async def test_a_trade_that_is_agreed_by_withdrawing_a_fund_is_instructed_withou
     figures = message({**common, "calculation": "A-1", "block": False, "funds": ("F1 20000", "F2 10000")})
     parties = {"broker": figures.broker, "investor": figures.investor}
     withdrawal = Cancellation(reference="K-2", cancels="K-1", account=FundAccount(code="F3"), **parties)
+    confirmed, stated = (
+        written((one,)).replace(b'"jasdec"', b'"proprietary"')
+        for one in (message({**common, **confirmation}), figures)
+    )
     async with running(scene):
         custodians = Custodians(scene)
-        await scene.sp1.arrives(staff_name(BROKER), written((message({**common, **confirmation}),)))
-        await scene.sp2.arrives(staff_name(INVESTOR), written((figures,)))
+        await scene.sp1.arrives(staff_name(BROKER), confirmed)
+        await scene.sp2.arrives(staff_name(INVESTOR), stated)
         assert await custodians.told("sp2") == []
         await scene.sp1.arrives(staff_name(BROKER), written((withdrawal,)))
         assert found(r":36B::SETT//UNIT/(\d+),", await custodians.told("sp2")) == ["20000", "10000"]
