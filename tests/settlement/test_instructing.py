@@ -145,7 +145,7 @@ async def test_a_trade_that_is_agreed_by_withdrawing_a_fund_is_instructed_withou
         node.desk = Desk(node.settings, node.network)  # lets staff send canonical messages
     common = {"broker": BROKER, "investor": INVESTOR, "links": {"client_order": "1"}}
     confirmation = {"confirmation": "K-1", "block": False, "funds": ("F1 20000", "F2 10000", "F3 500")}
-    figures = message({**common, "calculation": "A-1", "block": False, "funds": ("F1 20000", "F2 10000")})
+    figures = message({**common, "calculation": "A-1", "funds": ("F1 20000", "F2 10000")})
     parties = {"broker": figures.broker, "investor": figures.investor}
     withdrawal = Cancellation(reference="K-2", cancels="K-1", account=FundAccount(code="F3"), **parties)
     confirmed, stated = (
@@ -153,9 +153,13 @@ async def test_a_trade_that_is_agreed_by_withdrawing_a_fund_is_instructed_withou
         for one in (message({**common, **confirmation}), figures)
     )
     async with running(scene):
-        custodians = Custodians(scene)
         await scene.sp1.arrives(staff_name(BROKER), confirmed)
         await scene.sp2.arrives(staff_name(INVESTOR), stated)
-        assert await custodians.told("sp2") == []
+        await scene.settled()
+        assert scene.sp2.rows("SELECT account FROM instruction") == []
         await scene.sp1.arrives(staff_name(BROKER), written((withdrawal,)))
-        assert found(r":36B::SETT//UNIT/(\d+),", await custodians.told("sp2")) == ["20000", "10000"]
+        await scene.settled()
+        [(trade,)] = scene.sp2.rows("SELECT trade FROM outcome WHERE status = 'MAGR'")
+        with closing(scene.sp2.reading()) as connection:
+            due = [(fund.account, fund.quantity) for fund in settling(connection, INVESTOR, trade)]
+        assert due == [("F1", 20000), ("F2", 10000)]
