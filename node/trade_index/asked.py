@@ -42,12 +42,12 @@ _BELOW = {"<", "未満"}, {"<=", "≦", "≤", "以下"}
 _LEAST = Decimal("0.0001")  # amounts have no more decimals
 _STATUSES = {
     **{status.value.lower(): (status,) for status in TradeStatus},
-    **dict.fromkeys(("open", "未照合"), OPEN),
+    **dict.fromkeys(("open", "未了", "照合未了"), OPEN),
     **dict.fromkeys(("agreed", "照合済"), (TradeStatus.MATCH_AGREED,)),
     **dict.fromkeys(("cancelled", "取消", "取消済"), (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)),
     **dict.fromkeys(("differs", "mismatched", "不一致"), (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)),
     **dict.fromkeys(("waits", "waiting", "相手方待ち"), (TradeStatus.UNMATCHED,)),
-    **dict.fromkeys(("貴社分が未送信", "一点のみ相違"), (TradeStatus.UNMATCHED,)),
+    **dict.fromkeys(("未照合", "貴社分が未送信", "一点のみ相違"), (TradeStatus.UNMATCHED,)),
     "一部未着": (TradeStatus.PENDING,),
     "ファンド合計が不一致": (TradeStatus.DISQUALIFIED,),
     "変更の同意待ち": (TradeStatus.CHANGE_REQUESTED,),

@@ -135,7 +135,7 @@ async def test_a_client_that_always_spoke_by_now_is_told(tmp_path: Path):
         assert silent(next_monday - timedelta(days=2) + HOUR) == {}
         [(about, text)] = silent(next_monday + timedelta(minutes=43)).items()
         assert about == "client silent/broker"
-        assert "it had by 09:12" in text
+        assert "it had sent something by 09:12" in text
         await store.write(partial(received, name="broker", at=monday + timedelta(days=7, minutes=42)))
         assert silent(next_monday + timedelta(minutes=43)) == {}
 

@@ -129,8 +129,8 @@ KINDS: list[tuple[str, dict[str, Any], str, str, str]] = [
         "nothing explains the broker's figure",
         differing("2849", "2845", ((), AS_AGREED)),
         "you they",
-        "Consumption tax: Example Securities' is not what the agreed rules come to.",
-        "消費税: Example Securitiesの金額が合意済みの規則による計算と相違",
+        "Consumption tax: Example Securities' does not follow the agreed rules.",
+        "消費税: Example Securitiesの金額が合意済みの規則による計算と不一致",
     ),
     (
         "nothing explains either",
@@ -171,8 +171,8 @@ KINDS: list[tuple[str, dict[str, Any], str, str, str]] = [
         "it would fit one of theirs but for one thing",
         {**ALONE, "spoke": frozenset({Role.INVESTOR}), "partner": PARTNER},
         "both both",
-        "One thing keeps your trade and Example Securities' apart: the quantity.",
-        "Example Securitiesの約定と数量だけが相違しています",
+        "Your trade and Example Securities' differ only in the quantity.",
+        "Example Securitiesの約定と数量だけが不一致です",
     ),
     (
         "the manager has sent it twice",
@@ -199,7 +199,7 @@ KINDS: list[tuple[str, dict[str, Any], str, str, str]] = [
         "funds of the manager are still to come",
         {**PENDING, "lacks": frozenset({Lack.SPLIT, Lack.FIGURES})},
         "they you",
-        "You have not split all of 1 trade with Example Securities between funds.",
+        "You have not fully allocated 1 trade with Example Securities to funds.",
         "Example Securities: 貴社のファンド配分が不足しています(1件)",
     ),
     (
@@ -248,8 +248,8 @@ KINDS: list[tuple[str, dict[str, Any], str, str, str]] = [
         "the nodes disagree",
         {"held": Held.DISPUTED},
         "they they",
-        "Your service provider and Example Securities' come to different results, and look into it.",
-        "Example Securities側と貴社側のサービスプロバイダーで照合結果が相違、調査中",
+        "Your service provider and Example Securities' have different results, and are investigating.",
+        "Example Securities側と貴社側のサービスプロバイダーで照合結果が不一致、調査中",
     ),
 ]
 
@@ -348,12 +348,12 @@ def test_the_step_has_the_figures_that_close_it():
         (
             (1241, 37, 12, 24),
             "37 of 1,241 trades are open. 12 need you, 24 minutes are left.",
-            "1,241件のうち37件が未照合です。12件は貴社の対応待ち、締切まで24分です。",
+            "1,241件のうち37件が照合未了です。12件は貴社の対応待ち、締切まで24分です。",
         ),
         (
             (30, 2, 0, None),
             "2 of 30 trades are open. None needs you.",
-            "30件のうち2件が未照合です。貴社の対応が必要なものはありません。",
+            "30件のうち2件が照合未了です。貴社の対応が必要なものはありません。",
         ),
         ((30, 0, 0, 24), "All 30 trades are agreed.", "30件すべて照合済です。"),
         ((0, 0, 0, None), "There are no trades yet.", "約定はまだありません。"),

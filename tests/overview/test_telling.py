@@ -283,8 +283,8 @@ async def test_why_has_both_figures_and_what_to_do(scene: Scene):
 @pytest.mark.parametrize(
     ("silence", "said"),
     [
-        (Silence(time(14, 10), time(15, 20)), "nothing since 14:10, and usually have sent all by 15:20."),
-        (Silence(None, time(15, 20)), "nothing today, and usually have sent all by 15:20."),
+        (Silence(time(14, 10), time(15, 20)), "nothing since 14:10, and usually finish by 15:20."),
+        (Silence(None, time(15, 20)), "nothing today, and usually finish by 15:20."),
         (Silence(time(14, 10), None), "nothing since 14:10."),
     ],
 )

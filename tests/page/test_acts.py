@@ -203,11 +203,11 @@ async def test_a_quantity_that_keeps_two_trades_apart_is_accepted_where_today_le
     await scene.sp2.arrives("investor", file(more))
     await scene.settled()
     browser, text, acts = await opened(pages["sp2"], "tanaka", "A17")
-    assert "One thing keeps your trade" in text
+    assert "differ only in" in text
     assert "Correct your figures" in text
     day = ""
     async with asyncio.timeout(20):
-        while "One thing keeps" not in day:  # what is new may take two looks
+        while "differ only in" not in day:  # what is new may take two looks
             await pages["sp2"].look()
             day = (await browser.get("/?day=2026-11-20&every=need_you")).text
     [link] = [unescape(one) for one in re.findall(r'href="(/accept[^"]+nearly[^"]+)"', day)]

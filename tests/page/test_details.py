@@ -68,7 +68,7 @@ async def test_a_detail_is_proposed_by_one_and_approved_by_another(page: Page):
     assert (await browser.post(f"{PATH}/answer", **answer)).to.endswith("?told=forbidden")
 
     other, text = await opened(page, "suzuki")
-    assert f'href="{PATH}">Changes' in (await other.get("/")).text
+    assert f'href="{PATH}">SSI changes' in (await other.get("/")).text
     assert 'name="approves"' in text
     assert "12345" in text
     assert (await other.post(PATH, **form)).status == 403
@@ -79,7 +79,7 @@ async def test_a_detail_is_proposed_by_one_and_approved_by_another(page: Page):
     own = (await browser.get(PATH)).text
     (mark,) = re.findall(r"\?like=(\w+)", own)
     heads = re.findall(r'<th scope="col">([^<]+)', own)
-    assert heads == ["For", "Settles from", "Place of settlement", "Agent", "Account with the agent"], (
+    assert heads == ["For", "Settles from", "Place of settlement", "Agent", "Safekeeping account"], (
         "columns that nobody has filled would push the link to change an entry out of sight"
     )
     assert 'value="12345"' in (await browser.get(f"{PATH}?like={mark}")).text

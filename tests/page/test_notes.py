@@ -130,24 +130,24 @@ async def test_one_of_two_has_a_trade_in_hand(scene: Scene, pages: dict[str, Pag
     await scene.settled()
     assert "done" in told
     sato = await reading(pages["sp1"], "sato", "B1")
-    hand = re.search(r"In hand:</b> <bdi>(\w+)</bdi>, <bdi>Investor", sato.text)
+    hand = re.search(r"Assigned to:</b> <bdi>(\w+)</bdi>, <bdi>Investor", sato.text)
     assert hand
-    assert "Hand it back" not in sato.text
-    assert f"In hand <bdi>{hand[1]}" in (await sato.browser.get("/")).text
+    assert "Unassign" not in sato.text
+    assert f"Assigned <bdi>{hand[1]}" in (await sato.browser.get("/")).text
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(today_view, "HANDS_FIRST", 0)
         [folded] = re.findall(r"<details.*?</details>", (await sato.browser.get("/")).text, re.DOTALL)
         assert "1 more" in folded
-        assert f"In hand <bdi>{hand[1]}" in folded
+        assert f"Assigned <bdi>{hand[1]}" in folded
     has, colleague = (tanaka, suzuki) if hand[1] == "Tanaka" else (suzuki, tanaka)
-    assert "Take it" not in await has.look()
-    assert "Take it over" in await colleague.look(), "at the end of a shift, in one press"
+    assert "Assign to me" not in await has.look()
+    assert "Reassign to me" in await colleague.look(), "at the end of a shift, in one press"
     assert await colleague.say("taken") == "done"
     await scene.settled()
     await has.look()
     assert await has.say("handed_back") == "done"
     await scene.settled()
-    assert "In hand <bdi>" not in (await sato.browser.get("/")).text
+    assert "Assigned <bdi>" not in (await sato.browser.get("/")).text
 
 
 async def test_a_reminder_stands_on_today_until_it_is_answered(scene: Scene, pages: dict[str, Page]):

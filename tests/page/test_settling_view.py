@@ -113,7 +113,10 @@ async def test_an_answer_that_belongs_to_nothing_is_shown(scene: Scene):
     with viewed(scene.sp2) as view:
         day = moment(at).astimezone(ZoneInfo(view.network.time_zone)).date()
         [told] = unknown_answers(view, INVESTOR, day)
-        assert told.title.en == "custodian answers about YNOBODYSNUMBER00, which is no instruction of yours."
+        assert (
+            told.title.en
+            == "custodian answers about YNOBODYSNUMBER00, which is not one of your instructions."
+        )
         assert list(unknown_answers(view, BROKER, day)) == []
         line = next(
             iter(sections_of(day_of(scene.sp2, INVESTOR).model_copy(update={"settlement": (told,)}), ""))

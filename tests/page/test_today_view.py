@@ -50,7 +50,7 @@ async def test_today_says_what_is_open_and_who_must_act(seen: Seen):
     assert "Friday 20 November, 15:36 in Tokyo." in shown
     assert "6,910 yen apart" in shown
     assert re.search(
-        r"Need you, by cause 1 Commission.*heard from the other side only 1 Broker reports", shown
+        r"Need you, by cause 1 Commission.*reported by the other side only 1 Broker reports", shown
     )
 
 
@@ -71,7 +71,7 @@ async def test_what_differs_is_marked_in_both_figures(seen: Seen):
 async def test_japanese_is_written_by_itself(seen: Seen):
     shown = await seen.text("/", language="ja")
     assert '<html lang="ja">' in shown
-    assert "3件のうち2件が未照合です。" in words_of(shown)
+    assert "3件のうち2件が照合未了です。" in words_of(shown)
     assert "2026/11/20（金） 15:36現在（東京）" in words_of(shown)
 
 

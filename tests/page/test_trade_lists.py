@@ -100,7 +100,7 @@ async def test_what_needs_the_reader_is_found_as_today_counts_it(seen: Seen, wor
 async def test_it_says_which_word_no_trade_has(seen: Seen):
     html = await seen.text("/trades?words=7203+A1+%3Cb%3Etyping+R1")
     assert "No trade has &lt;b&gt;typing or R1." in html
-    assert "No trade is like that." in await seen.text("/trades?words=a2+agreed")
+    assert "No trades match your search." in await seen.text("/trades?words=a2+agreed")
 
 
 @pytest.mark.parametrize("asked", ["first=2026-02-30", "amount_from=many", "state=MAGR", "before=-1"])
@@ -183,7 +183,7 @@ async def test_cash_leads_to_the_open_trades_behind_a_fund(seen: Seen):
         assert len(rows) == int(count) >= 2
         assert "Agreed" not in {row["State"] for row in rows}
         away = unescape(link).replace("2026-11-25", "2026-11-26")
-        assert "No trade is like that." in await seen.text(away, who)
+        assert "No trades match your search." in await seen.text(away, who)
 
 
 async def test_nobody_finds_what_is_not_theirs(seen: Seen):

@@ -123,7 +123,7 @@ async def test_an_account_with_leading_zeros_is_told_from_another_account(scene:
     [cause] = day_of(scene.sp2, INVESTOR).settlement
     assert cause.title.en.endswith("000F1, instructed F1 (they differ only in leading zeros).")
     assert "先頭のゼロ" in cause.title.ja
-    assert "write it as your custodian does in your messages and standing details" in cause.step.en
+    assert "write it as your custodian does in your messages and SSIs" in cause.step.en
     assert settled(scene.sp2)[0].settled == 0
 
 

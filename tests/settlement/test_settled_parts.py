@@ -100,7 +100,7 @@ async def test_people_hear_that_a_cancelled_trade_can_still_settle(scene: Scene)
     await scene.sp2.arrives("custodian", status(first, "CPRC//DEND"))
     await scene.sp2.arrives("custodian", status(second, "CPRC//CAND"))
     await scene.settled()
-    said = "The trade is cancelled, and your custodian does not take its instruction back."
+    said = "The trade is cancelled, and your custodian has not cancelled its instruction."
     assert to_do(scene) == [said]
     with viewed(scene.sp2) as view:
         told = why(view, INVESTOR, "B-1", moment(machine_clock()))

@@ -84,7 +84,7 @@ def test_by_keyboard_alone(today: Page):
 
 def test_the_choice_of_the_language_stays(today: Page):
     today.get_by_role("link", name="日本語").click()
-    expect(today.get_by_role("heading", level=1)).to_contain_text("未照合")
+    expect(today.get_by_role("heading", level=1)).to_contain_text("照合未了")
     today.goto(f"{origin(today)}/cash")
     assert today.locator("html").get_attribute("lang") == "ja"
     today.get_by_role("link", name="English").click()
