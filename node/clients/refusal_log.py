@@ -71,3 +71,9 @@ def refusals_with(
     query = """SELECT at, reference, text FROM refused
         WHERE reference IN (SELECT value FROM json_each(?)) AND client IN (SELECT value FROM json_each(?))"""
     return each(connection, query, json.dumps(list(references)), json.dumps(list(clients)))
+
+
+def latest_rejection(connection: sqlite3.Connection, client: str, reference: str) -> tuple[Problem, ...]:
+    """Return the problems of a client's last rejected message with a reference; none if there is none."""
+    query = "SELECT problems, codes FROM refused WHERE reference = ? AND client = ? ORDER BY at DESC LIMIT 1"
+    return next((load_problems(*row) for row in each(connection, query, reference, client)), ())

@@ -3,7 +3,8 @@
     raw = packed(SheetHead(name="20 November.xlsx", trades=...), file)
     opened(raw) -> (head, file)      (None, raw) where it is something else
 
-Earlier releases stored a mapping in place of the messages, and such an upload is still read by it.
+Earlier releases stored a mapping in place of the messages, and such an upload is still read by it. Its
+constants are the defaults of rules at "@nowhere", a place that no file has.
 """
 
 import hashlib

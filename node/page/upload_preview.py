@@ -11,8 +11,8 @@ from zoneinfo import ZoneInfo
 from adapters.formats.delimited.grid import GridRow
 from canonical.amounts import plain
 from canonical.problems import Problem
+from node.clients.refusal_log import latest_rejection
 from node.clients.staff import staff_name
-from node.history.rejections import latest_rejection
 from node.inspection.view import View as Store
 from node.mappings.meanings import examples
 from node.overview.mistakes import mistake

@@ -5,6 +5,7 @@ from collections.abc import Callable
 from datetime import date
 from decimal import Decimal
 from io import BytesIO
+from pathlib import Path
 from typing import Any
 from zipfile import ZIP_DEFLATED, ZipFile
 
@@ -17,6 +18,7 @@ from canonical.message import AllocationInstruction, Confirmation, ExecutionNoti
 from canonical.problems import Problem, Rule
 from node.clients.code_lookup import Directory
 from node.clients.parsing import Parser
+from node.clients.sent_sheet import opened
 from node.clients.staff import staff_client
 from node.overview.mistakes import mistake
 from node.page.showing import sayings
@@ -251,3 +253,12 @@ def test_an_error_marks_its_cell():
 )
 def test_every_mistake_is_told_in_japanese(rule: Rule, field: str, path: str):
     assert is_japanese(mistake(Problem(field=field, path=path, rule=rule, text="English")))
+
+
+def test_an_upload_that_an_earlier_release_stored_is_read_by_its_mapping():
+    """The same file gets the same reference today, so it is not sent twice across an upgrade."""
+    raw = (Path(__file__).parent / "stored_with_mapping.bin").read_bytes()
+    [item] = Parser(Directory(NETWORK)).items(staff_client(INVESTOR, NETWORK), "", raw)
+    [stored] = item.submission.messages
+    assert (is_the_trade(stored), stored.reference) == (True, "SNVQNSS6G7ZAPSO3")
+    assert sent(confirmed(opened(raw)[1])) == [[stored]]
