@@ -17,7 +17,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from adapters.mapping.typed import is_dash, plain_number
 from canonical.amounts import Charge, Fee, FeeKind, Money, Price, Quantity, difference, plain, total
-from canonical.contracts.matching.v1.lines import account_key
+from canonical.contracts.facade import account_key
 from canonical.message import AllocationInstruction, Confirmation, InvestorCalculation, Message
 from canonical.problems import Rule
 from canonical.trade import Allocation, BlockFigures, FundFigures, Side

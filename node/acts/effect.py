@@ -14,7 +14,7 @@ from itertools import chain
 from typing import Final, NamedTuple
 
 from canonical.amounts import total
-from canonical.contracts.matching.v1.records import Change, Half, relationship
+from canonical.contracts.facade import Change, Half, relationship
 from canonical.message import (
     Affirmation,
     AllocationResponse,

@@ -9,14 +9,7 @@ from node.clients.reading_rights import Right, Rights
 from node.clients.staff import staff_name
 from node.inspection.view import View
 from node.setup.page_settings import Act
-from node.store.store import each
-
-_ACTED = """
-    SELECT origin, state = 'answered' OR EXISTS (
-        SELECT 1 FROM said JOIN outcome USING (position) WHERE source = raw.digest AND kind = 'rejection'
-    ) FROM raw WHERE client = ? AND origin >= ? AND origin < ?
-"""
-
+from node.store import raw_table
 
 _ANSWERING = (Act.CONSENT, Act.CANCEL, Act.REFUSE)
 
@@ -54,7 +47,7 @@ def may_act(rights: Rights) -> bool:
 def acted(view: View, institution: str, trade: str) -> list[Acted]:
     """What the staff of an institution has done about a trade."""
     begin = f"page:{trade}:"
-    rows = each(view.connection, _ACTED, staff_name(institution), begin, f"page:{trade};")
+    rows = raw_table.rejections_by_origin(view.connection, staff_name(institution), begin, f"page:{trade};")
     told = ((origin.removeprefix(begin).split(":"), is_refused) for origin, is_refused in rows)
     return [Acted(int(words[0]), words[1], words[3], bool(is_refused)) for words, is_refused in told]
 

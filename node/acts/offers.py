@@ -16,7 +16,7 @@ from decimal import Decimal
 from pydantic import ValidationError
 
 from canonical.amounts import total
-from canonical.contracts.matching.v1.lines import account_key
+from canonical.contracts.facade import account_key
 from canonical.encoding import canonical_bytes, digest
 from canonical.message import (
     MESSAGE,

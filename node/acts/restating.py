@@ -13,7 +13,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from canonical.contracts.matching.v1.lines import account_key
+from canonical.contracts.facade import account_key
 from canonical.identifiers import LinkKind
 from canonical.message import (
     AllocationInstruction,

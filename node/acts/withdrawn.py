@@ -4,7 +4,7 @@ import sqlite3
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from canonical.contracts.matching.v1.records import Half
+from canonical.contracts.facade import Half
 from canonical.message import Cancellation, Message
 from canonical.submission import SUBMISSION
 from node.acts.restating import Group

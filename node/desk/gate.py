@@ -21,11 +21,10 @@ from node.clients.staff import staff_name
 from node.desk.topic import Answer, Told, Tools
 from node.inspection.view import View
 from node.people.person import Person
-from node.store.store import each
+from node.store import raw_table
 
 INTAKE_SECONDS = 5.0
 _POLL_SECONDS: Final = 0.05
-_UNREAD: Final = "SELECT 1 FROM raw WHERE state = 'stored' AND +client = ? LIMIT 1"
 
 log = structlog.get_logger(__name__)
 
@@ -106,4 +105,4 @@ async def wait_for_intake(tools: Tools, institution: str) -> bool:
 
 def has_unread_messages(view: View, institution: str) -> bool:
     """Tell whether something that a firm's people have sent is stored and not read yet."""
-    return bool(each(view.connection, _UNREAD, staff_name(institution)))
+    return raw_table.is_unread(view.connection, staff_name(institution))

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 import structlog
 
-from canonical.contracts.matching.v1.records import half_key
+from canonical.contracts.facade import half_key
 from node.acts.offered import may_act
 from node.casework.case import Case, case_of
 from node.casework.word import TEXT_CHARACTERS, Saying, Word, queue_word, words

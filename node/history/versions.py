@@ -4,7 +4,7 @@ import sqlite3
 from itertools import count
 from typing import Final, NamedTuple
 
-from canonical.contracts.matching.v1.records import relationship
+from canonical.contracts.facade import relationship
 from canonical.message import Cancellation, Message, Role
 from node.history.by_reference import said_on_its_way, said_on_ledger
 from node.history.sides import called

@@ -33,13 +33,13 @@ from node.sealing.sealing import SealBrokenError, open_sealed
 from node.settlement.dispatch import as_it_was_sent
 from node.settlement.instructing import Instructing, keep_instruction
 from node.settlement.notes import NOTE, Answered, EarlierAnswer, Told
-from node.settlement.records import DELIVERED, InstructionRecord, find_instruction
+from node.settlement.records import InstructionRecord, find_instruction
+from node.store import instruction_table
 from node.store.store import each
 
 _ANSWER: TypeAdapter[CustodianAnswer] = TypeAdapter(CustodianAnswer)
 _UNKNOWN = "no instruction of yours has this reference: name the one that your answer is about"
 
-_IS_QUEUED = f"SELECT {DELIVERED} FROM instruction WHERE reference = ?"  # noqa: S608 - a constant
 _SAID_AS = """
     SELECT answer FROM custodian_answer
     WHERE institution = ?1 AND about = ?2
@@ -78,7 +78,7 @@ def _with_rest(part: SettledPart, before: Decimal | None, instructed: Decimal) -
 
 def _as_sent(connection: sqlite3.Connection, instruction: SettlementInstruction) -> SettlementInstruction:
     """Add the quantity type, which only the node that has sent an instruction knows."""
-    if each(connection, _IS_QUEUED, instruction.reference) == [(None,)]:
+    if instruction_table.delivery_states(connection, instruction.reference) == [None]:
         return instruction
     return replace(instruction, quantity_type=as_it_was_sent(instruction).quantity_type or QuantityType.UNITS)
 
@@ -136,8 +136,7 @@ class CustodianAnswers:
     def _follow(self, connection: sqlite3.Connection, lei: str, answer: CustodianAnswer) -> None:
         record = find_instruction(connection, answer.about)
         if record is not None and record.institution == lei:
-            query = "UPDATE instruction SET standing = ? WHERE reference = ?"
-            connection.execute(query, (record.standing.value, record.instruction.reference))
+            instruction_table.set_standing(connection, record.instruction.reference, record.standing.value)
             self._instructing.go_on(connection, lei, record.trade)
 
     def forget(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> None:

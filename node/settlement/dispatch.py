@@ -17,16 +17,11 @@ from node.outbound.deliveries import Deliveries
 from node.settlement.attempts import attempt_message, forget_attempt
 from node.settlement.holds import Hold, HoldReason, clear_hold, record_hold, withdraw
 from node.settlement.records import InstructionRecord
-from node.store.store import each
+from node.store import instruction_table
 
 FindEvidence: TypeAlias = Callable[[sqlite3.Connection, Result, str], KindEvidence]
 """Finds what a trade's messages tell one institution of the kind of security."""
 
-_TYPED: Final = "UPDATE instruction SET instruction = ? WHERE reference = ?"
-_RESULT: Final = """
-    SELECT outcome FROM instruction JOIN outcome ON outcome.trade = instruction.trade AND kind = 'result'
-    AND outcome.position = latest WHERE reference = ? ORDER BY outcome.rowid DESC LIMIT 1
-"""
 _PLACE: Final = "JJSDJPJT"
 _WRITABLE: Final = {
     "agent": "AAAAJPJT",
@@ -68,9 +63,9 @@ class Dispatcher:
         is_wanted = record.progress.state is (
             State.HELD if reference == own else State.CANCELLATION_REQUESTED
         )
-        rows = each(connection, _RESULT, own)
-        if is_wanted and rows:
-            told = OUTCOME.validate_json(rows[0][0])
+        text = instruction_table.latest_result(connection, own)
+        if is_wanted and text is not None:
+            told = OUTCOME.validate_json(text)
             assert isinstance(told, Result), "as asked for"
             message = record.instruction if reference == own else taking_back(record.instruction)
             if not self.send(connection, told, message):
@@ -106,7 +101,9 @@ class Dispatcher:
                 return Hold(HoldReason.KIND_IN_DOUBT, (kind.value,))
             message = replace(message, quantity_type=kind)
             if kind is QuantityType.FACE_AMOUNT or message.has_interest:  # plain shares need no record
-                connection.execute(_TYPED, (canonical_bytes(message).decode(), message.reference))
+                instruction_table.set_content(
+                    connection, message.reference, canonical_bytes(message).decode()
+                )
         for client in custodians:
             self._deliveries.queue_instruction(connection, client, told, message)
         return None

@@ -22,7 +22,7 @@ from node.settlement.span import span_of
 from node.store.alarms import tell_alarms
 from node.store.instruction_table import touch_instructions
 from node.store.set_aside import WorkItem, WorkKind
-from node.store.store import each, keep_setting
+from node.store.store import drop_setting, each, keep_setting, setting
 
 _FILE_ALARM: Final = "custodian missing/"
 _KIND_ALARM: Final = "kind of security/"
@@ -68,7 +68,6 @@ _ACCOUNT = """
     SELECT substr(account, instr(account, ':') + 1) FROM instruction WHERE reference = ?1 OR taken_back = ?1
 """
 _SPEAKING = "SELECT institution FROM spoke JOIN instructing USING (institution) WHERE sp = ?"
-_FORGET = "DELETE FROM setting WHERE name = ?"
 
 
 def parse_hold(text: str) -> Hold:
@@ -80,7 +79,7 @@ def parse_hold(text: str) -> Hold:
 def record_hold(connection: sqlite3.Connection, lei: str, reference: str, hold: Hold) -> None:
     """Hold a message. It waits for its release unless it is dismissed or overdue."""
     if hold.reason is HoldReason.DISMISSED or hold.doubt is KindDoubt.OVERDUE:
-        connection.execute(_FORGET, (f"{_WAITS}{reference}",))
+        drop_setting(connection, f"{_WAITS}{reference}")
     else:
         keep_setting(connection, f"{_WAITS}{reference}", lei)
     keep_setting(connection, f"{_REASON}{reference}", " ".join((hold.reason.value, *hold.details)))
@@ -90,7 +89,7 @@ def record_hold(connection: sqlite3.Connection, lei: str, reference: str, hold: 
 def clear_hold(connection: sqlite3.Connection, reference: str) -> None:
     """End a hold: the message was sent, or is not wanted any more."""
     for prefix in (_WAITS, _REASON):
-        connection.execute(_FORGET, (f"{prefix}{reference}",))
+        drop_setting(connection, f"{prefix}{reference}")
     touch_instructions(connection, (reference,))
 
 
@@ -113,7 +112,7 @@ def stop_waiting(connection: sqlite3.Connection, item: WorkItem) -> None:
 
 def is_waiting(connection: sqlite3.Connection, reference: str) -> bool:
     """Return whether the message with this reference waits for its release."""
-    return bool(each(connection, "SELECT 1 FROM setting WHERE name = ?", f"{_WAITS}{reference}"))
+    return setting(connection, f"{_WAITS}{reference}") is not None
 
 
 def list_waiting(connection: sqlite3.Connection) -> list[tuple[str, str, Hold]]:

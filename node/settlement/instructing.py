@@ -14,8 +14,7 @@ from functools import partial
 
 from pydantic_core import from_json
 
-from canonical.contracts.matching.v1.lines import account_key
-from canonical.contracts.matching.v1.records import Half, half_key
+from canonical.contracts.facade import Half, account_key, half_key
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Party
 from canonical.message import Role
@@ -27,7 +26,7 @@ from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Instructed, Standing, next_instruction, taking_back
 from canonical.settlement.quantity_type import KindDoubt, KindEvidence
 from canonical.settlement.would_fail import lacking
-from canonical.submission import SUBMISSION, Submission
+from canonical.submission import Submission
 from canonical.trade import Side
 from node.clients.known_fields import is_known_to_all
 from node.clients.served import Served
@@ -52,34 +51,11 @@ from node.settlement.kind_evidence import collect_evidence
 from node.settlement.notes import Told
 from node.settlement.records import InstructionRecord, find_instruction, load_funds
 from node.settlement.span import Span, begun, span_of, take_word
+from node.store import instruction_table, said_table
 from node.store.set_aside import WorkItem
-from node.store.store import each
 
 _STANDS = (TradeStatus.CHANGE_REQUESTED,)
 """While one side only asks for a change, what was agreed stands."""
-
-_RESULTS = """
-    SELECT outcome, (SELECT finality FROM decided WHERE position = outcome.position) FROM outcome
-    WHERE trade = ? AND kind = 'result' ORDER BY position DESC, outcome.rowid DESC
-"""
-_EARLIER = """
-    SELECT outcome, position, rowid FROM outcome
-    WHERE trade IN (?, ?) AND kind = 'result' AND position < ? ORDER BY position, rowid
-"""
-_SAID = "SELECT DISTINCT submission FROM said WHERE source = ? AND fault IS NULL"
-"""Once, however often its sender has repeated it: the parts of a fund are added up."""
-_HELD = """
-    SELECT DISTINCT trade FROM instruction WHERE institution = ? AND standing = 'incomplete' ORDER BY trade
-"""
-_LEAVE = "UPDATE instruction SET standing = ? WHERE reference = ?"
-_LATEST = "SELECT COALESCE(MAX(latest), -1) FROM instruction WHERE institution = ? AND trade = ?"
-_FINAL_SINCE = """
-    SELECT DISTINCT trade FROM outcome JOIN decided USING (position)
-    WHERE kind = 'result' AND finality = 'final' AND position >= ? ORDER BY trade
-"""
-_AGREED_BEFORE = """
-    SELECT outcome FROM outcome WHERE trade = ? AND kind = 'result' AND status = ? AND position < ?
-"""
 
 
 class Instructing:
@@ -105,7 +81,7 @@ class Instructing:
         """Instruct for an institution from where on it says, or no longer. Raises SealBrokenError."""
         since = take_word(connection, document)
         if since is not None:
-            for (trade,) in each(connection, _FINAL_SINCE, since):
+            for trade in instruction_table.trades_final_since(connection, since):
                 self.go_on(connection, document.broker, trade)
 
     def follow(self, connection: sqlite3.Connection, lei: str, result: Result) -> None:
@@ -134,8 +110,7 @@ class Instructing:
         before = load_funds(connection, lei, trade)
         if not before and not _was_agreed_within(connection, trade, span):
             return
-        [(latest,)] = each(connection, _LATEST, lei, trade)
-        if told.position < latest:
+        if told.position < instruction_table.latest_position(connection, lei, trade):
             return  # it is read late, and custodians have heard of what came after it
         said = _submissions(connection, told) if _is_agreed(told) else ()
         if said is None:
@@ -167,7 +142,7 @@ class Instructing:
         if (instruction := next_instruction(agreed, known)) is not None:
             self._issue(connection, told, key, instruction, last)
         elif last is not None and _has_settled_otherwise(agreed, last.instructed):
-            connection.execute(_LEAVE, (Standing.KEPT.value, last.instruction.reference))
+            instruction_table.set_standing(connection, last.instruction.reference, Standing.KEPT.value)
         elif last is not None and last.hold is not None and last.hold.doubt is not None:
             self._review_kind(connection, told, last)
 
@@ -199,7 +174,7 @@ class Instructing:
 
     def complete(self, connection: sqlite3.Connection, lei: str) -> None:
         """Send what was held back, if an institution's book has now what was missing."""
-        for (trade,) in each(connection, _HELD, lei):
+        for trade in instruction_table.incomplete_trades(connection, lei):
             self.go_on(connection, lei, trade)
 
     def _review_kind(self, connection: sqlite3.Connection, told: Result, held: InstructionRecord) -> None:
@@ -216,12 +191,14 @@ class Instructing:
     def _said_before(self, connection: sqlite3.Connection, result: Result) -> list[Submission]:
         """What earlier results of the trade and its halves rested on, in order, as far as still there."""
         raws = self._sources_before(connection, result)
-        return [SUBMISSION.validate_json(text) for raw in raws for (text,) in each(connection, _SAID, raw)]
+        return [one for raw in raws for one in said_table.submissions_of(connection, raw, distinct=True)]
 
     def _sources_before(self, connection: sqlite3.Connection, result: Result) -> dict[str, None]:
         half, raws = self._deliveries.recorded(connection, half_key(result.trade)), dict[str, None]()
         other = half.other if isinstance(half, Half) else None
-        for outcome, *_ in each(connection, _EARLIER, result.trade, other, result.position):
+        for outcome in instruction_table.result_texts_before(
+            connection, result.trade, other, result.position
+        ):
             told = from_json(outcome)
             resting = [told["block"], *told["funds"]]
             raws |= dict.fromkeys(source["raw"] for one in resting for source in one.get("sources", ()))
@@ -300,14 +277,10 @@ def _write_down(
 ) -> None:
     """Keep what a custodian is told. account: as account_key has it."""
     if instruction.function is Function.CANCEL:
-        connection.execute(
-            "UPDATE instruction SET standing = ?, latest = ? WHERE reference = ?",
-            (Standing.CANCELLING.value, told.position, instruction.cancels),
-        )
+        instruction_table.mark_cancelling(connection, instruction.cancels, told.position)
         return
-    connection.execute(
-        "INSERT INTO instruction SELECT ?1, ?2, ?3, ?4, COUNT(*) + 1, ?5, ?6, ?7, ?8, ?5 FROM instruction"
-        " WHERE institution = ?2 AND trade = ?3 AND account = ?4",
+    instruction_table.insert_next(
+        connection,
         (
             instruction.reference,
             instruction.owner.lei,
@@ -326,8 +299,7 @@ def keep_instruction(connection: sqlite3.Connection, lei: str, told: Told) -> bo
     one = told.instruction
     said = (told.position, canonical_bytes(one).decode(), told.standing.value, taking_back(one).reference)
     row = (one.reference, lei, told.trade, told.account, told.number, *said, told.latest)
-    query = "INSERT OR IGNORE INTO instruction VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
-    return bool(connection.execute(query, row).rowcount)
+    return instruction_table.insert_unknown(connection, row)
 
 
 def _is_held(told: Result, instruction: SettlementInstruction) -> bool:
@@ -348,7 +320,7 @@ def _movement(role: Role, side: Side) -> Movement:
 
 def _told(connection: sqlite3.Connection, trade: str) -> Result | None:
     """The last result of a trade that says how it stands; None while another one is not final."""
-    for outcome, finality in each(connection, _RESULTS, trade):
+    for outcome, finality in instruction_table.results_with_finality(connection, trade):
         if finality != "final":
             return None
         result = OUTCOME.validate_json(outcome)
@@ -366,8 +338,8 @@ def _was_agreed_within(connection: sqlite3.Connection, trade: str, span: Span) -
 
 
 def _was_agreed_before(connection: sqlite3.Connection, trade: str, position: int) -> bool:
-    found = each(connection, _AGREED_BEFORE, trade, TradeStatus.MATCH_AGREED.value, position)
-    results = [OUTCOME.validate_json(text) for (text,) in found]
+    found = instruction_table.agreed_texts_before(connection, trade, position)
+    results = [OUTCOME.validate_json(text) for text in found]
     return any(isinstance(one, Result) and _is_agreed(one) for one in results)
 
 
@@ -379,8 +351,8 @@ def _submissions(connection: sqlite3.Connection, result: Result) -> tuple[Submis
     """What a result rests on; None where this node does not have all of it."""
     found = list[Submission]()
     for raw in dict.fromkeys(source.raw for fund in result.funds for source in fund.sources):
-        rows = each(connection, _SAID, raw)
-        if not rows:
+        submissions = list(said_table.submissions_of(connection, raw, distinct=True))
+        if not submissions:
             return None
-        found += (SUBMISSION.validate_json(text) for (text,) in rows)
+        found += submissions
     return tuple(found)

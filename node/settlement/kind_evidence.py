@@ -16,24 +16,16 @@ from adapters.mapping.paths import first, parse_path
 from adapters.mapping.rules import MappingFile
 from canonical.result import Result
 from canonical.settlement.quantity_type import KindEvidence, KindStatement
-from canonical.submission import SUBMISSION, Submission
+from canonical.submission import Submission
 from node.clients.client import Client
 from node.clients.parsing import mapping_of, sources_in
 from node.clients.security_kind import KIND, prices_in, stated_kind
 from node.clients.served import Served
 from node.clients.staff import staff_client, staff_name
+from node.history.fate import senders_of
 from node.network.network_file import Network
-from node.store.store import each
+from node.store import raw_table, said_table
 
-_RECEIVED = "SELECT client, mapping, echo FROM submission WHERE source = ?"
-_SAID = "SELECT DISTINCT submission FROM said WHERE source = ? AND fault IS NULL"
-_RAW = """
-    SELECT source, digest, bytes FROM submission JOIN raw ON raw.id = submission.raw
-    WHERE source = ?1 AND submission.client = ?2 AND length(bytes) > 0
-    UNION ALL SELECT source, digest, bytes FROM submission JOIN raw ON raw.id = submission.raw
-    WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = ?1 AND +submission.client = ?2
-    AND length(bytes) > 0
-"""
 _FACE = (KindStatement.FACE_AMOUNT, KindStatement.PERCENT_OF_FACE)
 _FILES_KEPT = 4  # decoded: the trades of one file are mostly agreed one after the other
 
@@ -62,12 +54,11 @@ def _statements(
     connection: sqlite3.Connection, served: Served, network: Network, source: str
 ) -> Iterator[tuple[Submission, KindStatement]]:
     """Yield the submissions of a source that state something, each with its statement."""
-    for client_name, mapping_name, echo in each(connection, _RECEIVED, source):
+    for client_name, (mapping_name, echo) in senders_of(connection, source).items():
         recorded = json.loads(echo).get(KIND)
         if recorded == KindStatement.NONE:
             continue
-        for (text,) in each(connection, _SAID, source):
-            submission = SUBMISSION.validate_json(text)
+        for submission in said_table.submissions_of(connection, source, distinct=True):
             if recorded is not None:
                 yield submission, KindStatement(recorded)
             elif client := _client(served, network, client_name, submission.sender):
@@ -88,7 +79,7 @@ def _read_again(
     """Find the statement of a submission in the bytes that it came from, if they are still there."""
     references = {message.reference for message in submission.messages}
     mapping, parts = None, list[Decoded]()
-    for source, digest, raw in each(connection, _RAW, submission.source, client.name):
+    for source, digest, raw in raw_table.contents_with_parts(connection, submission.source, client.name):
         decoded = _decoded(client, digest, raw)
         for one in [decoded[source]] if source in decoded else decoded.values():
             if client.mapping_name(one.message) == name and (mapping := mapping_of(client, name)):

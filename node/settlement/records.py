@@ -14,12 +14,6 @@ from node.settlement.holds import HOLD, Hold, parse_hold
 from node.settlement.notes import EarlierAnswer
 from node.store.store import each
 
-DELIVERED: Final = """(
-    SELECT MIN(delivered IS NOT NULL) FROM delivery
-    WHERE id > instruction.reference || '-' AND id < instruction.reference || '.' AND NOT instr(id, '~')
-)"""
-"""SQL for whether the link has delivered a row of `instruction`; NULL where this node has not queued it."""
-
 _COLUMNS: Final = f"account, institution, trade, instruction, standing, latest > position, {HOLD}, number"
 _OF_TRADE: Final = f"""
     SELECT {_COLUMNS} FROM instruction WHERE institution = ? AND trade = ? ORDER BY account, number

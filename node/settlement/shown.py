@@ -20,10 +20,9 @@ from canonical.settlement.reason_words import (
 from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import Turn, lacking, who_acts
 from node.settlement.holds import Hold, HoldReason
-from node.settlement.records import DELIVERED, InstructionRecord, load_funds
-from node.store.store import each
+from node.settlement.records import InstructionRecord, load_funds
+from node.store import instruction_table
 
-_IS_DELIVERED = f"SELECT {DELIVERED} FROM instruction WHERE reference = ?"  # noqa: S608 - a constant
 _STUCK = (Standing.REFUSED, Standing.KEPT)
 
 
@@ -84,7 +83,7 @@ def _settling(connection: sqlite3.Connection, records: list[InstructionRecord]) 
     *earlier, last = records
     told, progress, standing = last.instruction, last.progress, last.standing
     if progress.state is State.WRITTEN:
-        [(is_delivered,)] = each(connection, _IS_DELIVERED, told.reference)
+        [is_delivered] = instruction_table.delivery_states(connection, told.reference)
         progress = delivered(progress) if is_delivered else progress
         standing = Standing.INCOMPLETE if is_delivered == 0 else standing  # else another SP has sent it
     is_held = progress.state is State.HELD

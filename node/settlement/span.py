@@ -18,7 +18,7 @@ from node.sealing.document import About, Document, new_document, seal_document
 from node.sealing.documents import lasting_readers
 from node.sealing.sealing import SealBrokenError
 from node.settlement.notes import BEGUN, Begun
-from node.store.store import each, keep_setting
+from node.store.store import drop_setting, each, keep_setting
 
 _ENDED: Final = "instructs until/"
 _SPAN = """
@@ -67,7 +67,7 @@ def take_word(connection: sqlite3.Connection, document: Document) -> int | None:
     if span is not None and (span.until is None or said < span.until):
         return None
     connection.execute("INSERT OR REPLACE INTO instructing VALUES (?, ?)", (lei, said))
-    connection.execute("DELETE FROM setting WHERE name = ?", (f"{_ENDED}{lei}",))
+    drop_setting(connection, f"{_ENDED}{lei}")
     return said
 
 

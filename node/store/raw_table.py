@@ -162,6 +162,28 @@ def contents_of(connection: sqlite3.Connection, source: str, client: str) -> lis
     return each(connection, query, source, client)
 
 
+def contents_with_parts(
+    connection: sqlite3.Connection, source: str, client: str
+) -> list[tuple[str, str, bytes]]:
+    """Return source, digest and bytes of the arrivals that held a client's message or a part of it."""
+    query = """SELECT source, digest, bytes FROM submission JOIN raw ON raw.id = submission.raw
+        WHERE source = ?1 AND submission.client = ?2 AND length(bytes) > 0
+        UNION ALL SELECT source, digest, bytes FROM submission JOIN raw ON raw.id = submission.raw
+        WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = ?1 AND +submission.client = ?2
+        AND length(bytes) > 0"""
+    return each(connection, query, source, client)
+
+
+def rejections_by_origin(
+    connection: sqlite3.Connection, client: str, first: str, end: str
+) -> list[tuple[str, int]]:
+    """Return a client's origins from `first` up to `end`, each with whether its message was rejected."""
+    query = """SELECT origin, state = 'answered' OR EXISTS (
+            SELECT 1 FROM said JOIN outcome USING (position) WHERE source = raw.digest AND kind = 'rejection'
+        ) FROM raw WHERE client = ? AND origin >= ? AND origin < ?"""
+    return each(connection, query, client, first, end)
+
+
 def containing(
     connection: sqlite3.Connection, client: str, text: bytes, first: int
 ) -> list[tuple[int, str, bytes]]:

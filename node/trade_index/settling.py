@@ -11,8 +11,8 @@ from node.history.trade_results import find_standing
 from node.inspection.half_outline import HalfOutline
 from node.inspection.trade_summary import TradeSummary
 from node.settlement.holds import HOLD
-from node.settlement.records import DELIVERED
 from node.settlement.shown import settling_by_account
+from node.store.instruction_table import DELIVERED
 from node.store.store import each
 
 _IS_EVENTFUL = f"""(standing <> '{Standing.INSTRUCTED}' OR {HOLD} IS NOT NULL OR EXISTS (
