@@ -39,9 +39,9 @@ from node.history.sides import change_asked, side, sides_of
 from node.inbound.steps.consent import is_consent
 from node.inbound.steps.rewrites import Sent, meaning
 from node.inspection.view import View
-from node.replica.application import entries_archived
 from node.settlement.standing_details import has_book
 from node.setup.page_settings import Act
+from node.store.archive_table import entries_archived
 
 _Response = Affirmation | AllocationResponse | BlockResponse | ChangeResponse
 

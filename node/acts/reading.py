@@ -12,8 +12,8 @@ from node.inspection.released import released
 from node.inspection.trade_summary import read_trade
 from node.inspection.trades import partner_of
 from node.inspection.view import View
-from node.replica.application import entries_archived
 from node.store import said_table
+from node.store.archive_table import entries_archived
 
 _OPEN = (
     TradeStatus.UNMATCHED,

@@ -5,7 +5,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from canonical.base import Canonical
-from canonical.contracts.matching.v1.records import Half, half_key
+from canonical.contracts.facade import Half, half_key
 from canonical.contracts.state import Entry
 from canonical.message import Message
 from canonical.result import Rejection, Result, TradeStatus, parting
@@ -13,7 +13,7 @@ from canonical.submission import Submission
 from node.contracts.versions import Versions, installed_contracts
 from node.inspection.view import View
 from node.register.ledger_time import on_the_clock, stored_time
-from node.replica.application import entries_archived
+from node.store.archive_table import entries_archived
 
 _NOWHERE = "0" * 64
 

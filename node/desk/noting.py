@@ -28,11 +28,11 @@ from node.inspection.trades import opening_of, sides_of
 from node.inspection.view import View
 from node.people.person import Person
 from node.register.ledger_time import machine_clock
+from node.store import outcome_table
 from node.store.store import each
 
 log = structlog.get_logger(__name__)
 
-_STATUS = "SELECT status FROM outcome WHERE trade = ? AND kind = 'result' ORDER BY position DESC LIMIT 1"
 # All but the end of a line, and what has a text read in the other direction than it was typed.
 _CONTROLS = re.compile("[\x00-\x09\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
 
@@ -75,8 +75,8 @@ def about(view: View, institution: str, trade: str) -> Spoken | None:
         view.connection, "SELECT json_extract(value, '$.other') FROM state WHERE key = ?", half_key(first)
     )
     names = [first, *(other for (other,) in others if other)]
-    statuses = each(view.connection, _STATUS, first)
-    is_open = not statuses or statuses[0][0] in OPEN
+    status = outcome_table.last_status(view.connection, first)
+    is_open = status is None or status in OPEN
     return Spoken(first, *sides, case_of(words(view.connection, names, *sides)), is_open)
 
 

@@ -6,7 +6,7 @@ from canonical.contracts.state import Working
 from node.inspection.trade_summary import is_lost
 from node.inspection.view import View
 from node.register.in_market import clock_of, rules_in
-from node.replica.application import entries_archived
+from node.store.archive_table import entries_archived
 
 
 def calculated_now(view: View, trade: str) -> Calculation | None:

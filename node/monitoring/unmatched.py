@@ -10,8 +10,9 @@ from canonical.contracts.facade import TradedIn, relationship, traded_key
 from node.contracts.versions import Contract
 from node.register.in_market import clock_in, deadlines_in
 from node.register.register import Register
-from node.replica.application import Handlers, entries_archived
+from node.replica.application import Handlers
 from node.store.alarms import is_raised
+from node.store.archive_table import entries_archived
 from node.store.store import each
 
 DAYS_BACK = 7  # for so long an alarm stays while its trades are open

@@ -31,9 +31,9 @@ from node.overview.reading import Facts
 from node.overview.reasons import alike_of, is_wrong
 from node.overview.telling import reader_of
 from node.overview.today import Words
-from node.replica.application import entries_archived
 from node.rules.document import RulesDocument
 from node.store import outcome_table, said_table
+from node.store.archive_table import entries_archived
 from node.trade_index.index import TradeIndex
 
 DAYS_BEFORE = 7

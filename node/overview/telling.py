@@ -29,7 +29,7 @@ from node.overview.today import Acts, FigurePair, OpenCause, Today, Why, Words
 from node.overview.unknown_answers import unknown_answers
 from node.overview.wording import join_words, words
 from node.register.in_market import Clock, clock_of, deadlines_in
-from node.replica.application import entries_archived
+from node.store.archive_table import entries_archived
 from node.trade_index.index import TradeIndex
 from node.trade_index.listing import trade_in_store
 from node.trade_index.trades import IndexedTrade

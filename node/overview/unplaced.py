@@ -30,8 +30,8 @@ from node.overview.resent import Deal, deal_in, says_again
 from node.overview.today import Acts, OpenCause, Words
 from node.overview.wording import join_words, untranslated, words
 from node.register.ledger_time import microseconds_of
-from node.replica.application import entries_archived
 from node.store import said_table
+from node.store.archive_table import entries_archived
 
 NAMED_MAX: Final = 3  # of messages with the same fault
 

@@ -20,7 +20,8 @@ from canonical.submission import Submission
 from node.ledger.entry import TimeEntry
 from node.publishing.outbox import queue_public, queue_submission
 from node.register.ledger_time import Clock, on_the_clock, stored_time
-from node.replica.application import Handlers, entries_archived
+from node.replica.application import Handlers
+from node.store.archive_table import entries_archived
 
 DAYS_BACK = 7  # trade dates whose deadlines are still told, where nobody could before
 PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 2.0, 600.0

@@ -4,7 +4,7 @@ import sqlite3
 from collections.abc import Callable
 
 from node.outbound.deliveries import Deliveries
-from node.store import instruction_table
+from node.store import outcome_table
 from node.store.set_aside import WorkItem, WorkKind, find_state, remove
 
 _SENDER = "sender"  # an item's detail: this node was the one to send it
@@ -54,7 +54,7 @@ def _describe(
     connection: sqlite3.Connection, deliveries: Deliveries, lei: str, trade: str, fund: str
 ) -> WorkItem:
     """Describe the instructions of one side for a trade, or for one fund of it, by its `account_key`."""
-    position = instruction_table.last_position(connection, trade)
+    position = outcome_table.last_position(connection, trade)
     subject = f"writing {'an instruction' if fund else 'the instructions'} of {lei} for trade {trade}"
     detail = _SENDER if deliveries.speaks_here(connection, lei) else ""
     return _named(lei, trade, fund)._replace(subject=subject, position=position, detail=detail)

@@ -51,7 +51,7 @@ from node.settlement.kind_evidence import collect_evidence
 from node.settlement.notes import Told
 from node.settlement.records import InstructionRecord, find_instruction, load_funds
 from node.settlement.span import Span, begun, span_of, take_word
-from node.store import instruction_table, said_table
+from node.store import instruction_table, outcome_table, said_table
 from node.store.set_aside import WorkItem
 
 _STANDS = (TradeStatus.CHANGE_REQUESTED,)
@@ -81,7 +81,7 @@ class Instructing:
         """Instruct for an institution from where on it says, or no longer. Raises SealBrokenError."""
         since = take_word(connection, document)
         if since is not None:
-            for trade in instruction_table.trades_final_since(connection, since):
+            for trade in outcome_table.trades_final_since(connection, since):
                 self.go_on(connection, document.broker, trade)
 
     def follow(self, connection: sqlite3.Connection, lei: str, result: Result) -> None:
@@ -196,9 +196,7 @@ class Instructing:
     def _sources_before(self, connection: sqlite3.Connection, result: Result) -> dict[str, None]:
         half, raws = self._deliveries.recorded(connection, half_key(result.trade)), dict[str, None]()
         other = half.other if isinstance(half, Half) else None
-        for outcome in instruction_table.result_texts_before(
-            connection, result.trade, other, result.position
-        ):
+        for outcome in outcome_table.result_texts_before(connection, result.trade, other, result.position):
             told = from_json(outcome)
             resting = [told["block"], *told["funds"]]
             raws |= dict.fromkeys(source["raw"] for one in resting for source in one.get("sources", ()))
@@ -320,7 +318,7 @@ def _movement(role: Role, side: Side) -> Movement:
 
 def _told(connection: sqlite3.Connection, trade: str) -> Result | None:
     """The last result of a trade that says how it stands; None while another one is not final."""
-    for outcome, finality in instruction_table.results_with_finality(connection, trade):
+    for outcome, finality in outcome_table.results_with_finality(connection, trade):
         if finality != "final":
             return None
         result = OUTCOME.validate_json(outcome)
@@ -338,7 +336,7 @@ def _was_agreed_within(connection: sqlite3.Connection, trade: str, span: Span) -
 
 
 def _was_agreed_before(connection: sqlite3.Connection, trade: str, position: int) -> bool:
-    found = instruction_table.agreed_texts_before(connection, trade, position)
+    found = outcome_table.agreed_texts_before(connection, trade, position)
     results = [OUTCOME.validate_json(text) for text in found]
     return any(isinstance(one, Result) and _is_agreed(one) for one in results)
 

@@ -81,43 +81,6 @@ def delivery_states(connection: sqlite3.Connection, reference: str) -> list[int 
     return [state for (state,) in each(connection, query, reference)]
 
 
-def last_position(connection: sqlite3.Connection, trade: str) -> int | None:
-    """Return the position of a trade's last outcome."""
-    [(position,)] = each(connection, "SELECT MAX(position) FROM outcome WHERE trade = ?", trade)
-    return None if position is None else int(position)
-
-
-def results_with_finality(connection: sqlite3.Connection, trade: str) -> list[tuple[str, str]]:
-    """Return JSON and finality of a trade's results, the latest first."""
-    query = """SELECT outcome, (SELECT finality FROM decided WHERE position = outcome.position) FROM outcome
-        WHERE trade = ? AND kind = 'result' ORDER BY position DESC, outcome.rowid DESC"""
-    return each(connection, query, trade)
-
-
-def result_texts_before(
-    connection: sqlite3.Connection, trade: str, other: str | None, position: int
-) -> list[str]:
-    """Return the JSON of a trade's results before a position, in order. other: a second id of the trade."""
-    query = """SELECT outcome, position, rowid FROM outcome
-        WHERE trade IN (?, ?) AND kind = 'result' AND position < ? ORDER BY position, rowid"""
-    return [row[0] for row in each(connection, query, trade, other, position)]
-
-
-def agreed_texts_before(connection: sqlite3.Connection, trade: str, position: int) -> list[str]:
-    """Return the JSON of a trade's results before a position that have the status match agreed."""
-    query = (
-        "SELECT outcome FROM outcome WHERE trade = ? AND kind = 'result' AND status = 'MAGR' AND position < ?"
-    )
-    return [text for (text,) in each(connection, query, trade, position)]
-
-
-def trades_final_since(connection: sqlite3.Connection, position: int) -> list[str]:
-    """Return the trades that have a final result from a position on."""
-    query = """SELECT DISTINCT trade FROM outcome JOIN decided USING (position)
-        WHERE kind = 'result' AND finality = 'final' AND position >= ? ORDER BY trade"""
-    return [trade for (trade,) in each(connection, query, position)]
-
-
 def unanswered_cancellations(connection: sqlite3.Connection, before: int) -> list[tuple[str, str, int]]:
     """Return client, reference and time of each custodian's oldest open cancellation sent before a time."""
     query = """SELECT client, taken_back, MIN(delivered) FROM instruction

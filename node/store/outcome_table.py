@@ -217,6 +217,49 @@ def iter_results_by_trade(connection: sqlite3.Connection, upto: int) -> sqlite3.
     return connection.execute(query, (upto,))
 
 
+def last_position(connection: sqlite3.Connection, trade: str) -> int | None:
+    """Return the position of a trade's last outcome."""
+    [(position,)] = each(connection, "SELECT MAX(position) FROM outcome WHERE trade = ?", trade)
+    return None if position is None else int(position)
+
+
+def results_with_finality(connection: sqlite3.Connection, trade: str) -> list[tuple[str, str]]:
+    """Return JSON and finality of a trade's results, the latest first."""
+    query = """SELECT outcome, (SELECT finality FROM decided WHERE position = outcome.position) FROM outcome
+        WHERE trade = ? AND kind = 'result' ORDER BY position DESC, outcome.rowid DESC"""
+    return each(connection, query, trade)
+
+
+def result_texts_before(
+    connection: sqlite3.Connection, trade: str, other: str | None, position: int
+) -> list[str]:
+    """Return the JSON of a trade's results before a position, in order. other: a second id of the trade."""
+    query = """SELECT outcome, position, rowid FROM outcome
+        WHERE trade IN (?, ?) AND kind = 'result' AND position < ? ORDER BY position, rowid"""
+    return [row[0] for row in each(connection, query, trade, other, position)]
+
+
+def agreed_texts_before(connection: sqlite3.Connection, trade: str, position: int) -> list[str]:
+    """Return the JSON of a trade's results before a position that have the status match agreed."""
+    query = (
+        "SELECT outcome FROM outcome WHERE trade = ? AND kind = 'result' AND status = 'MAGR' AND position < ?"
+    )
+    return [text for (text,) in each(connection, query, trade, position)]
+
+
+def trades_final_since(connection: sqlite3.Connection, position: int) -> list[str]:
+    """Return the trades that have a final result from a position on."""
+    query = """SELECT DISTINCT trade FROM outcome JOIN decided USING (position)
+        WHERE kind = 'result' AND finality = 'final' AND position >= ? ORDER BY trade"""
+    return [trade for (trade,) in each(connection, query, position)]
+
+
+def last_status(connection: sqlite3.Connection, trade: str) -> str | None:
+    """Return the status of a trade's last result, released or not."""
+    query = "SELECT status FROM outcome WHERE trade = ? AND kind = 'result' ORDER BY position DESC LIMIT 1"
+    return next((status for (status,) in each(connection, query, trade)), None)
+
+
 def _results(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[Result]:
     return (one for one in _outcomes(connection, query, *values) if isinstance(one, Result))
 

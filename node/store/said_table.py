@@ -5,6 +5,7 @@ import sqlite3
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
+from canonical.contracts.facade import Half
 from canonical.submission import SUBMISSION, Submission
 from node.store.store import each
 
@@ -162,6 +163,23 @@ def earlier_submissions(
             SELECT value FROM json_each(?3) UNION SELECT trade FROM outcome JOIN reference USING (position)
             WHERE reference = ?1 AND sender <> ?2 AND trade IS NOT NULL))"""
     return _submissions(connection, query, reference, sender, json.dumps(trades), before)
+
+
+def changes_against(connection: sqlite3.Connection, sender: str, theirs: Half) -> Iterator[Submission]:
+    """Return a sender's submissions that changed the counterparty's trade, or cancelled one like it since."""
+    query = """SELECT submission FROM said WHERE sender = ?1 AND fault IS NULL AND position IN (
+            SELECT position FROM outcome WHERE trade = ?2
+            UNION SELECT position FROM outcome INDEXED BY outcome_cancelled
+            WHERE status IN ('CANC', 'CANA') AND position > ?3 AND status = 'CANC'
+            AND json_extract(outcome, '$.broker') = ?4 AND json_extract(outcome, '$.investor') = ?5
+            AND json_extract(outcome, '$.terms.trade_date') = ?6
+            AND json_extract(outcome, '$.terms.side') = ?7
+            AND (json_extract(outcome, '$.terms.instrument.isin') = ?8
+                OR json_extract(outcome, '$.terms.instrument.japan_code') = ?9))"""
+    terms, security = theirs.terms, theirs.terms.instrument
+    alike = (terms.trade_date.isoformat(), terms.side.value, security.isin, security.japan_code)
+    trade = (theirs.id, theirs.opened, theirs.broker, theirs.investor)
+    return _submissions(connection, query, sender, *trade, *alike)
 
 
 def accounts_of(connection: sqlite3.Connection, source: str) -> frozenset[str]:

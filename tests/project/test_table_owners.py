@@ -21,6 +21,7 @@ OWNERS = {
     "node/clients/refusal_log.py": "refused",
     "node/contracts/deferral.py": "deferred",
     "node/contracts/records.py": "state",
+    "node/desk/lapsed.py": "lapsed_approval",
     "node/history/fate.py": "submission",
     "node/ledger/tree.py": "tile",
     "node/publishing/outbox.py": "outbox",
@@ -65,7 +66,9 @@ READERS = {
     "node/store/outcome_table.py": "owner",
     "node/store/said_table.py": "owner",
     "node/store/delivery_table.py": "owner",
-    "node/store/decided_table.py": "subqueries of its own statements",
+    "node/store/decided_table.py": "joins with its own table",
+    "node/store/instruction_table.py": "the same",
+    "node/store/raw_table.py": "the same",
     "node/history/fate.py": "the same",
     "node/publishing/outbox.py": "the same",
     "node/backup/sealing_days.py": "chooses the rows that move into a sealed day's file",
@@ -75,16 +78,8 @@ READERS = {
     "node/history/trade_results.py": "the results by which a trade stands",
     "node/inspection/trades.py": "lists and counts of trades, joined with the matching state",
     "node/trade_index/moment.py": "follows the outcomes row by row",
-    "node/acts/offered.py": "reports",
-    "node/desk/noting.py": "reports",
-    "node/settlement/*": "instructions",
 }
 """The modules that may query the guarded tables, beside those that write any table."""
-PENDING = {
-    "alarm": "node/replica/divergence.py",
-    "instruction": "node/settlement/*",
-    "setting": "node/settlement/*",
-}
 
 VARIABLE = "{}"
 WRITE = re.compile(
@@ -130,7 +125,6 @@ def test_only_its_owner_writes_a_table():
     found = {}
     for source in modules():
         own = {*OWNERS.get(source.path, "").split(), *[VARIABLE] * (source.path in WRITE_BY_VARIABLE)}
-        own |= {table for table, pattern in PENDING.items() if fnmatch(source.path, pattern)}
         if source.path not in WRITE_ANY_TABLE and (others := written(source) - own):
             found[source.path] = others
     assert found == {}, "call a function of the table's owner"

@@ -103,7 +103,6 @@ CONNECTIONS = "node/store/connections.py"
 # Code outside canonical/ imports the matching versions' names from the facade.
 MATCHING = "canonical.contracts.matching"
 FACADE = "canonical.contracts.facade"
-BESIDE_THE_FACADE = ("node/settlement/*", "node/acts/*", "node/desk/*")
 
 FILE_LINES = 500
 FUNCTION_LINES = 50
@@ -257,8 +256,6 @@ def connected_elsewhere(source: Source) -> Iterator[str]:
 
 def past_the_facade(source: Source) -> Iterator[str]:
     """Only canonical/ imports a matching version, and canonical/ does not import the facade."""
-    if any(fnmatch.fnmatch(source.path, each) for each in BESIDE_THE_FACADE):
-        return
     inside = source.package == "canonical"
     for name in source.imports:
         if inside and name == FACADE:
