@@ -17,7 +17,7 @@ from pathlib import Path
 
 from node.contracts.identity import PACKAGE, all_sources
 
-JUDGED = "e399589d1c17338e208bf78355a83d4dc74a58b5e7d9cc0b2fd19c59538f4417"
+JUDGED = "f26e843c1fafdc62d4713a3bfd8b971f84ca1c6abd7d43e4b5fa105b121b0524"
 """The digest of the pure layer's sources that the tests have judged: it changes with each of them."""
 
 # All that the pure layer may import beside itself: no clock, chance, socket, thread, file or environment.

@@ -69,14 +69,8 @@ def _last(view: View, index: TradeIndex, institution: str, other: str, day: date
     return _Word(clock, shown.time()) if shown.date() == day else None
 
 
-def last_word(view: View, position: int, sender: str) -> datetime | None:
-    """When an institution sent its last message of the day to which a ledger position belongs."""
-    found = _last_said(view, position, sender)
-    return found[0].astimezone(ZoneInfo(view.network.time_zone)) if found is not None else None
-
-
 def _last_said(view: View, position: int, sender: str) -> tuple[datetime, str | None] | None:
-    """The same, and the security that it was about, if it names one."""
+    """Return the time and security of an institution's last message on the day of a ledger position."""
     row = said_table.last_of_day(view.connection, position, sender, LOOKED_AT_MAX)
     return (said_at(view.connection, row[0]), row[1]) if row is not None else None
 

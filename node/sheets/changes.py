@@ -23,7 +23,6 @@ from node.history.versions import Versions, find_versions
 from node.inbound.steps.rewrites import Sent, meaning
 from node.inspection.view import View
 from node.mappings.meanings import ACTION, COUNTERPARTY, EARLIER
-from node.replica.application import entries_archived
 from node.settlement.standing_details import has_book
 from node.sheets.drafts import Draft
 from node.sheets.findings import Finding
@@ -32,6 +31,7 @@ from node.sheets.questions import Question, Scope, options_of
 from node.sheets.rows import AMEND
 from node.sheets.selection import CANCEL, SKIP
 from node.sheets.summary import TradeSummary, summarise
+from node.store.archive_table import entries_archived
 
 
 class Outcome(StrEnum):

@@ -18,7 +18,7 @@ from node.clients.reading_rights import Rights
 from node.daemon import compose
 from node.inspection.view import View
 from node.overview.resent import Deal, amounts_in, deal_in, says_again
-from node.overview.silence import Silence, Silences, last_word, told
+from node.overview.silence import Silence, Silences, _last_said, told
 from node.overview.telling import today, why
 from node.overview.today import Acts, Today
 from node.page.trade_story import story
@@ -303,8 +303,8 @@ async def test_when_the_other_side_spoke_last_is_on_the_ledger(scene: Scene):
         position = index.a_position(BROKER, INVESTOR, DAY)
         assert position is not None
         assert index.a_position(BROKER, RIVAL, DAY) is None
-        assert last_word(view, position, INVESTOR) is not None
-        assert last_word(view, position, RIVAL) is None
+        assert _last_said(view, position, INVESTOR) is not None
+        assert _last_said(view, position, RIVAL) is None
 
 
 async def test_an_agreed_trade_that_is_corrected_by_a_new_one(scene: Scene):
