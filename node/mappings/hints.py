@@ -111,9 +111,9 @@ _NEAR: Final = 24  # characters around a multiple that may say of what it is
 
 _TAX: Final = r"(?:(?:consumption|sales) )?(?:tax(?:es)?|vat|gst|jct|mwst|ust|tva)"
 _WITH_TAX: Final = re.compile(
-    r"(?:消費)?税等?(?:込み?|を?含む|含み)|(?<![国])内税|(?:うち|(?<![一-鿿])内)(?=消費税)|"
+    r"(?:消費)?税等?(?:込み?|[をがも]?含(?:む|み|んで|まれ(?!て?[いお]?[なり]?(?:ない|ません)|ず)))|(?<![国])内税|(?:うち|(?<![一-鿿])内)(?=消費税)|"
     + _words(
-        rf"(?:in[ck]l?|includ(?:ing|es)|inclusive(?: of)?|with)[. ]*{_TAX}\.?"
+        rf"(?:in[ck]l?|includ(?:ing|es)|inclusive(?: of)?|with)[. ]*(?:[0-9.]+ ?% )?{_TAX}\.?"
         rf"|{_TAX}[ -](?:incl\.?|included|inclusive)|in[ck]l\.?(?= ?(?:[)\]]|$))|ttc"
     )
 )
@@ -147,6 +147,20 @@ _CANCEL: Final = re.compile(
         "void(?:ed)?|cxl(?:e?d)?|cncl|canc|cancel(?:l?ed|l?ation)?|bust(?:ed)?|deleted?|reversed|reversal"
         "|storno|storniert|stornierung|annul[ée]e?|annulation"
     )
+)
+_STATUS: Final = re.compile(
+    "訂正|修正|失効|不成立|未約定|未確定|却下|保留|仮約定|"
+    + _words(
+        "reject(?:ed)?|expired|pending|amend(?:ed|ment)?|correct(?:ed|ion)|replaced|draft|unfilled|failed"
+    )
+)
+_STATUS_NAME: Final = re.compile(
+    "区分|状態|状況|種別|ステータス|フラグ|"
+    + _words("status|state|stat|type|flag|action|event|active|valid|art")
+)
+_ORDINARY_STATUS: Final = re.compile(
+    "(?i:filled|done|executed|allocated|booked|confirmed|new|ok|live|active|cash|regular|normal|equity|limit"
+    "|market|dvp|agency)|全?約定済?|全出来|出来|確定|済|完了|新規|通常|普通|現物|委託|指値|成行|株式"
 )
 
 
@@ -207,6 +221,23 @@ def find_cancel_word(text: str) -> str:
     """Return the word in a cell that may take a trade back, such as 取消 or VOID; empty if there is none."""
     found = _CANCEL.search(unicodedata.normalize("NFKC", text))
     return found[0] if found else ""
+
+
+def find_status_word(text: str) -> str:
+    """Return the word in a cell that says a row is no ordinary trade, such as 失効 or Rejected; else ""."""
+    found = _STATUS.search(_normalize(text))
+    return found[0] if found else ""
+
+
+def is_status_name(name: str) -> bool:
+    """Tell whether a column's name suggests a status or a flag, such as 取消区分 or Trans Type."""
+    words = re.sub(r"(?<=[a-z])(?=[A-Z])|_", " ", _normalize(name))
+    return bool(_STATUS_NAME.search(words) or find_cancel_word(words) or find_status_word(words))
+
+
+def is_ordinary_status(text: str) -> bool:
+    """Tell whether a status says that a row is an ordinary, executed trade."""
+    return _ORDINARY_STATUS.fullmatch(_normalize(text)) is not None
 
 
 def _normalize(text: str) -> str:

@@ -20,6 +20,9 @@ from node.mappings.hints import (
     find_cancel_word,
     find_format_hints,
     find_hints,
+    find_status_word,
+    is_ordinary_status,
+    is_status_name,
     strip_hints,
 )
 from node.mappings.meanings import (
@@ -248,6 +251,15 @@ def _check_cancellations(reading: DraftReading) -> Iterator[str]:
             yield (
                 f"rows with {examples(marked)} under {_quote(column.place)} are read as ordinary trades: add "
                 "a [[says]] for cancellations, or ask the client to leave such rows out"
+            )
+    for column in reading.unused:
+        values = [one for one in dict.fromkeys(column.values) if not is_blank(one)]
+        is_status = is_status_name(column.name) and len(values) > 1
+        marked = [one for one in values if find_status_word(one) or (is_status and not find_cancel_word(one))]
+        if not all(map(is_ordinary_status, marked)):
+            yield (
+                f"{_quote(column.place)} ({examples(marked)}) may say that a row is no ordinary trade, and "
+                "no rule reads it: add a `when` to [[says]], or confirm that all such rows are trades"
             )
     for note in filter(find_cancel_word, reading.sketch.notes):
         yield f"the text {_quote(note)} says {find_cancel_word(note)}: find out whether the trades stand"

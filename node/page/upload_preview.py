@@ -1,5 +1,6 @@
 """Prepares an upload's questions, or its preview with warnings and totals, for the templates."""
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -21,7 +22,13 @@ from node.page.views import Shown
 from node.sheets.changes import Outcome, PreviewedTrade
 from node.sheets.findings import Finding
 from node.sheets.meanings import IGNORED, QUANTITY_OF, label_of
-from node.sheets.plausibility import RECENT_DAYS, RECENT_TRADES_MAX, collect_prices, find_warnings
+from node.sheets.plausibility import (
+    RECENT_DAYS,
+    RECENT_TRADES_MAX,
+    collect_trades,
+    find_duplicate,
+    find_warnings,
+)
 from node.sheets.preview import Preview
 from node.sheets.questions import Question, Scope
 from node.sheets.summary import Total, sum_by_side
@@ -42,12 +49,6 @@ class ShownTrade(NamedTuple):
     trade: PreviewedTrade
     warnings: tuple[Finding, ...] = ()
     rejection: tuple[Problem, ...] = ()
-
-    @property
-    def notes(self) -> list[Finding]:
-        """The remarks that need no decision, each once."""
-        notes = (note for row in self.trade.draft.rows for note in row.notes)
-        return list({(note.code, *note.values.values()): note for note in notes}.values())
 
     @property
     def amounts(self) -> list[str]:
@@ -124,21 +125,20 @@ def build_page(
     if preview.trades:
         index.catch_up(store, _INDEX_SECONDS)
     trades = islice(index.every(institution, recent), RECENT_TRADES_MAX if preview.trades else 0)
-    prices = collect_prices(trades, network.by_lei[institution].role)
+    own = collect_trades(trades, network.by_lei[institution].role)
+    orders = Counter(one.after.order for one in preview.sending if one.after is not None)
     shown = []
     for trade in preview.trades:
-        one = ShownTrade(trade)
-        if trade.after is not None and trade.outcome not in (Outcome.SENT, Outcome.SKIP):
-            warnings = (
-                *trade.draft.warnings,
-                *find_warnings(trade.after, network, institution, prices, today),
-            )
-            one = ShownTrade(
-                trade,
-                warnings,
-                latest_rejection(store.connection, staff_name(institution), trade.after.reference),
-            )
-        shown.append(one)
+        if trade.after is None or trade.outcome in (Outcome.SENT, Outcome.SKIP):
+            shown.append(ShownTrade(trade))
+            continue
+        warnings = [*trade.draft.warnings, *find_warnings(trade.after, network, institution, own, today)]
+        if trade.outcome is Outcome.NEW and trade.question is None:
+            warnings += find_duplicate(trade.after, own)
+        if trade.after.order and orders[trade.after.order] > 1:
+            warnings.append(Finding("order_twice", values={"order": trade.after.order}))
+        rejection = latest_rejection(store.connection, staff_name(institution), trade.after.reference)
+        shown.append(ShownTrade(trade, tuple(warnings), rejection))
     shown.sort(key=lambda one: (_ORDER.index(one.trade.outcome), not one.warnings))
     return PreviewPage(preview, tuple(shown), {one.lei: one.name for one in network.institutions})
 

@@ -28,9 +28,8 @@ from node.sheets.drafts import Draft
 from node.sheets.findings import Finding
 from node.sheets.layout import Layout
 from node.sheets.questions import Question, Scope, options_of
-from node.sheets.rows import AMEND
-from node.sheets.selection import CANCEL, SKIP
 from node.sheets.summary import TradeSummary, summarise
+from node.sheets.unread import AMEND, CANCEL, SKIP
 from node.store.archive_table import entries_archived
 
 

@@ -60,15 +60,17 @@ class Figures(NamedTuple):
 
 
 def sends_amounts(layout: Layout) -> bool:
-    """Tell whether the layout has each fund's commission. Ask before other amounts are left unsent."""
+    """Tell whether the layout has each fund's commission. Ask before anything else is left unsent.
+
+    A broker's message names funds only together with their amounts.
+    """
     by_fund = ACCOUNT in layout.columns or (
         layout.known.own.role is Role.INVESTOR and not layout.fund_columns
     )
     if by_fund and COMMISSION in layout.columns:
         return True
-    unsent = [
-        layout.table.names[i] for name in (*CHARGES, ACCRUED, NET) for i in layout.columns.get(name, ())
-    ]
+    meanings = (*CHARGES, ACCRUED, NET, *([ACCOUNT] if layout.known.own.role is Role.BROKER else []))
+    unsent = [layout.table.names[index] for name in meanings for index in layout.columns.get(name, ())]
     if unsent:
         names = ", ".join(" / ".join(one) for one in unsent)
         layout.form.ask(Question("unsent_amounts", names, options_of("unsent_amounts", "confirm")))

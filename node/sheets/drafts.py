@@ -38,7 +38,7 @@ from node.sheets.meanings import (
 )
 from node.sheets.questions import Question, options_of
 from node.sheets.rows import Row
-from node.sheets.selection import CANCEL
+from node.sheets.unread import CANCEL
 
 _REQUIRED: Final = (COUNTERPARTY, SECURITY, SIDE, TRADE_DATE, PRICE, CURRENCY)
 _IDENTIFYING: Final = tuple(meaning for meaning in OF_TRADE if meaning != BLOCK_QUANTITY)

@@ -10,8 +10,8 @@ from typing import Final
 
 from canonical.message import Role
 from canonical.problems import shortened
-from node.mappings.hints import Hints, find_format_hints, find_hints
-from node.mappings.meanings import SECURITY, examples
+from node.mappings.hints import Hints, find_format_hints, find_hints, is_status_name
+from node.mappings.meanings import SECURITY, examples, is_date
 from node.sheets.findings import Finding
 from node.sheets.known import KnownNames
 from node.sheets.meanings import (
@@ -26,6 +26,7 @@ from node.sheets.meanings import (
     REPEATABLE,
     SECURITY_NAME,
     SETTLEMENT_DATE,
+    SIDE,
     TAX,
     TRADE_DATE,
     is_numeric,
@@ -46,6 +47,9 @@ _SCALES: Final = ("1", "100", "1000", "10000", "1000000", "100000000")
 _PRICE_UNITS: Final = {"1": "unit", "0.01": "percent", "0.0001": "per_10000", "1000": "thousands"}
 _FACE_WORDS: Final = ("額面", "face", "nominal", "par amount", "par value", "clean price")
 _THREE_DECIMALS: Final = re.compile(r"-?[1-9]\d{0,2}([.,])\d{3}")  # as a quantity, more likely thousands
+_TAX_WORD: Final = re.compile(r"税|\b(?:tax(?:es)?|vat|jct|gst|mwst)\b", re.IGNORECASE)
+_BROKERS_SIDE: Final = re.compile(r"broker|dealer|street|counterparty|証券会社|業者|相手", re.IGNORECASE)
+_OWN_SIDE: Final = re.compile(r"\b(?:our|own|firm|house|we)\b|自社|当社|弊社|自己", re.IGNORECASE)
 _FUND_OPTIONS_MAX: Final = 200  # beyond that, a fund's column has to be named by the fund's code
 
 
@@ -54,7 +58,8 @@ class Layout:
 
     def __init__(self, table: Table, known: KnownNames, form: Questionnaire, uploaded: date | None) -> None:
         self.table, self.known, self.form, self.uploaded = table, known, form, uploaded
-        self.notes: tuple[Note, ...] = tuple(read_notes(table.notes))
+        sheet = Note(0, table.grid.sheet)
+        self.notes = (*read_notes(table.notes), *([sheet] if sheet.states_terms else []))
         self.meanings = self._ask_meanings()
         self.columns: dict[str, list[int]] = defaultdict(list)
         for index, meaning in self.meanings.items():
@@ -233,14 +238,54 @@ class Layout:
     def tax_treatment(self) -> str:
         """Whether consumption tax is added to the commission, is included in it, or is not charged."""
         index = self.column(COMMISSION)
-        statements = self._statements(index) if index is not None else ()
-        text, included = next(
-            ((text, hints.includes_tax) for text, hints in statements if hints.includes_tax is not None),
-            ("", None),
-        )
-        if index is None or (TAX in self.columns and not included):
+        if index is None:
             return TAX_ADDED
+        statements = [
+            *self._statements(index),
+            *(next(self._statements(i)) for i in self.columns.get(TAX, ())),
+        ]
+        stated = {hints.includes_tax: text for text, hints in statements if hints.includes_tax is not None}
+        unclear = [
+            one.text for one in self.notes if _TAX_WORD.search(one.text) and one.hints.includes_tax is None
+        ]
+        usual = TAX_ADDED if TAX in self.columns else ""
+        proposed = {(True,): TAX_INCLUDED, (False,): TAX_ADDED, (): "" if unclear else usual}.get(
+            (*stated,), ""
+        )
         options = options_of("tax", TAX_ADDED, TAX_INCLUDED, *([] if TAX in self.columns else [NO_TAX]))
-        proposed = {True: TAX_INCLUDED, False: TAX_ADDED, None: ""}[included]
-        evidence = f"{included} {TAX in self.columns}"
-        return self.form.ask(Question("tax", "", options, Scope.LAYOUT, proposed, shortened(text), evidence))
+        evidence = re.sub(r"\d+", "#", f"{sorted(stated)} {TAX in self.columns} {unclear}")
+        example = shortened(" · ".join((*stated.values(), *unclear)))
+        return self.form.ask(Question("tax", "", options, Scope.LAYOUT, proposed, example, evidence))
+
+    @cached_property
+    def reverses_side(self) -> bool:
+        """Whether the file states the broker's side, which is the opposite of the fund's."""
+        index = self.column(SIDE)
+        name = " ".join(self.table.names[index]) if index is not None else ""
+        is_broker = self.known.own.role is Role.BROKER
+        is_doubtful = bool(_BROKERS_SIDE.search(name) or (is_broker and _OWN_SIDE.search(name)))
+        if not is_doubtful and not is_broker:
+            return False
+        options = options_of("whose_side", "fund", "broker")
+        question = Question("whose_side", "", options, Scope.LAYOUT, "" if is_doubtful else "fund", name)
+        return self.form.ask(question) == "broker"
+
+    @cached_property
+    def status_columns(self) -> frozenset[int]:
+        """The columns that are not sent, and that look like a status or a flag."""
+        return frozenset(
+            one.index
+            for one in self.table.columns
+            if self.meanings[one.index] == IGNORED
+            and is_status_name(one.name)
+            and not _mostly_dates(one.values)
+        )
+
+    def read_date(self, text: str) -> date | None:
+        """Read a date in the confirmed order; None where it is none."""
+        return read_date(text, self.date_order, self.uploaded)
+
+
+def _mostly_dates(values: Sequence[str]) -> bool:
+    filled = [value for value in values if value]
+    return 2 * sum(map(is_date, filled)) > len(filled)

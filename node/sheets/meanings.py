@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from node.mappings.meanings import ACTION, COUNTERPARTY, CURRENCY, EARLIER, FUND, SECURITY
+from node.mappings.meanings import ACTION, BUY, COUNTERPARTY, CURRENCY, EARLIER, FUND, SECURITY, SELL
 
 IGNORED: Final = "ignored"
 REFERENCE: Final = "reference"
@@ -40,6 +40,9 @@ OF_TRADE: Final = (
 MEANINGS: Final = (IGNORED, *OF_TRADE, ACCOUNT, ALLOCATION_ID, QUANTITY, *AMOUNTS, REMARKS)
 REPEATABLE: Final = frozenset((IGNORED, SECURITY, SECURITY_NAME, REMARKS, *FEES))
 """The meanings that several columns can have."""
+SIDES: Final = {**dict.fromkeys(BUY, "buy"), **dict.fromkeys(SELL, "sell")}
+"""The words for the sides, in capitals."""
+OPPOSITE: Final = {"buy": "sell", "sell": "buy"}
 
 
 def is_quantity(meaning: str) -> bool:

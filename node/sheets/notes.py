@@ -4,6 +4,7 @@ import re
 import unicodedata
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Final
 
 from adapters.formats.delimited.grid import GridRow
@@ -39,21 +40,36 @@ _COUNT: Final = re.compile(
     r"|(?<![\d,])(\d{1,6}) ?件",
     re.IGNORECASE,
 )
+_SIDES: Final = {
+    "buy": re.compile(
+        r"(?<!売)買(?:付|い|[】\])])|\b(?:buys?(?![- ]side)|purchases?|bought|käufe)\b", re.IGNORECASE
+    ),
+    "sell": re.compile(r"売(?:付|り|[】\])])|\b(?:sells?(?![- ]side)|sales|sold|verkäufe)\b", re.IGNORECASE),
+}
+_CODE: Final = re.compile(
+    r"(?:ファンド|口座|fund|account|portfolio)[^:\t]{0,6}[:\t]\s*(\d+)\b|\b(?=[\w-]*[A-Za-z])([\w-]*\d[\w-]*)",
+    re.IGNORECASE | re.ASCII,
+)
+_TOTAL: Final = re.compile(
+    r"(?:合計|総計|総株数|総数量|\btotal)[^\d\t]{0,25}\t?[^\d\t]{0,5}?(\d(?:[\d,.]*\d)?)(?![\d/年月件-])",
+    re.IGNORECASE,
+)
+_CYCLE: Final = re.compile(r"\bT ?\+ ?(\d)\b")
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Note:
     """A row of text outside the table, with a tab between its cells."""
 
     line: int
     text: str
 
-    @property
+    @cached_property
     def hints(self) -> Hints:
         """The currency and units that it states."""
         return find_hints(self.text)
 
-    @property
+    @cached_property
     def cancel_word(self) -> str:
         """A word such as VOID in it; empty where there is none."""
         return find_cancel_word(self.text)
@@ -65,28 +81,50 @@ class Note:
         found = re.findall(before, self.text, re.IGNORECASE)
         return found or re.findall(behind, self.text)
 
-    @property
+    @cached_property
     def other_dates(self) -> list[str]:
         """The texts of its dates, unless it says that they are the settlement's or the report's."""
         is_labelled = _OTHER_DATE.search(self.text) or self.dates(SETTLEMENT_DATE)
         return [] if is_labelled else re.findall(rf"(?<!\d)(?:{_DATE})(?!\d)", self.text)
 
-    @property
+    @cached_property
     def firms(self) -> list[str]:
         """The firms that it addresses or names as the counterparty."""
         return [one or other for one, other in _ADDRESSEE.findall(self.text)]
 
-    @property
+    @cached_property
     def count(self) -> int | None:
         """The number of trades or rows that it states."""
         found = _COUNT.search(self.text)
         return int(found[1] or found[2]) if found else None
 
-    @property
+    @cached_property
+    def side(self) -> str:
+        """The only side that it names, other than in a total; empty where there is none."""
+        sides = [side for side, words in _SIDES.items() if words.search(self.text)]
+        return sides[0] if len(sides) == 1 and not self.totals and self.count is None else ""
+
+    @cached_property
+    def codes(self) -> list[str]:
+        """The words in it that may be a fund's code."""
+        return [one or other for one, other in _CODE.findall(self.text)]
+
+    @cached_property
+    def totals(self) -> list[str]:
+        """The texts of the totals that it states."""
+        return _TOTAL.findall(self.text)
+
+    @cached_property
+    def settlement_days(self) -> int | None:
+        """The n of a settlement cycle T+n that it states."""
+        found = _CYCLE.search(self.text)
+        return int(found[1]) if found else None
+
+    @cached_property
     def states_terms(self) -> bool:
         """Whether it states anything that would change the trades."""
         dates = self.dates(TRADE_DATE) or self.dates(SETTLEMENT_DATE) or self.other_dates
-        return bool(self.hints != Hints() or dates or self.firms or self.cancel_word)
+        return bool(self.hints != Hints() or dates or self.firms or self.side or self.cancel_word)
 
 
 def read_notes(rows: Sequence[GridRow]) -> Iterator[Note]:

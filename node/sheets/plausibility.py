@@ -22,21 +22,31 @@ PRICE_DEVIATION_MAX: Final = Decimal("0.2")
 _COMPARED_MAX: Final = 9  # the latest trades in a security
 _SATURDAY: Final = 5
 
-RecentPrices = Mapping[str, Sequence[tuple[Decimal, str]]]
-"""By ISIN, the prices and currencies of the firm's own trades, the latest first."""
+RecentTrades = Mapping[str, Sequence[IndexedTrade]]
+"""The firm's own trades by ISIN, the latest first."""
 
 
-def collect_prices(trades: Iterable[IndexedTrade], role: Role) -> RecentPrices:
-    """Collect the prices of the trades that the firm has reported itself, and that are not cancelled."""
-    found = defaultdict[str, list[tuple[Decimal, str]]](list)
+def collect_trades(trades: Iterable[IndexedTrade], role: Role) -> RecentTrades:
+    """Collect the trades that the firm has reported itself, and that are not cancelled."""
+    found = defaultdict[str, list[IndexedTrade]](list)
     for trade in trades:
-        if trade.isin and trade.price and role in trade.spoke and trade.status not in ("CANC", "CANA"):
-            found[trade.isin].append((trade.price, trade.currency or ""))
+        if trade.isin and role in trade.spoke and trade.status not in ("CANC", "CANA"):
+            found[trade.isin].append(trade)
     return found
 
 
+def find_duplicate(trade: TradeSummary, recent: RecentTrades) -> Iterator[Finding]:
+    """Warn if a new trade has the day, counterparty, security, side and quantity of one that was sent."""
+    terms = trade.terms
+    for one in recent.get(terms.instrument.isin or "", ()):
+        is_alike = (one.trade_date, one.side, one.quantity) == (terms.trade_date, terms.side, trade.quantity)
+        if is_alike and trade.counterparty in (one.broker, one.investor):
+            yield Finding("possible_duplicate", values={"price": one.price})
+            return
+
+
 def find_warnings(
-    trade: TradeSummary, network: Network, own: str, prices: RecentPrices, today: date
+    trade: TradeSummary, network: Network, own: str, recent: RecentTrades, today: date
 ) -> Iterator[Finding]:
     """Yield a warning for a fraction of a share, a day that is no business day, and an unusual price."""
     quantities = (trade.quantity, *(fund.quantity for fund in trade.funds))
@@ -50,7 +60,8 @@ def find_warnings(
             yield Finding(f"{name}_closed", values={"day": day})
     if trade.terms.trade_date > today + timedelta(days=1):  # another market's day may have begun
         yield Finding("future", values={"day": trade.terms.trade_date})
-    yield from _compare_price(trade.price, prices.get(trade.terms.instrument.isin or "", ())[:_COMPARED_MAX])
+    latest = recent.get(trade.terms.instrument.isin or "", ())[:_COMPARED_MAX]
+    yield from _compare_price(trade.price, [(one.price, one.currency or "") for one in latest if one.price])
 
 
 def _calendar_of(trade: TradeSummary, network: Network, own: str) -> Calendar | None:

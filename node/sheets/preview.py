@@ -33,6 +33,7 @@ from node.sheets.saved_layouts import LayoutFolder
 from node.sheets.selection import select_rows
 from node.sheets.table import Table, find_table
 from node.sheets.totals import check_totals
+from node.sheets.unread import ask_about_comments
 
 _OTHER_ROWS_MAX = 200  # titles, headers, totals and notes
 
@@ -144,8 +145,9 @@ def preview_upload(
     if preview.errors:
         return preview
     selection, reader = select_rows(layout), RowReader(layout)
-    rows = [reader.read(row, cancels=row.line in selection.cancelling) for row in selection.trades]
+    rows = [reader.read(row, selection.actions.get(row.line, "")) for row in selection.trades]
     drafts = build_drafts(layout, rows)
+    ask_about_comments(layout, upload.file)
     if form.open:
         return preview
     errors = (*selection.findings, *check_totals(layout, selection, drafts))

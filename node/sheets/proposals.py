@@ -23,8 +23,11 @@ from node.sheets.meanings import (
     QUANTITY_OF,
     REFERENCE,
     SECURITY_NAME,
+    SIDE,
+    SIDES,
     VENUE,
     is_numeric,
+    is_quantity,
 )
 from node.sheets.table import TableColumn
 from node.sheets.values import COMMA, POINT, looks_numeric, read_number_text
@@ -46,6 +49,7 @@ _TOTAL_NAMES: Final = ("合計", "総計", "計", "total", "sum", "grandtotal")
 _MONEY: Final = re.compile(
     r"fee|charge|tax|duty|levy|cost|comm|amount|rebate|interest|料|費|税|金額|代金|利子", re.IGNORECASE
 )
+_CUMULATIVE: Final = re.compile(r"\bcum|累計", re.IGNORECASE)
 _RATE: Final = re.compile(r"rate|率", re.IGNORECASE)
 _COUNTER_SLACK: Final = 50  # by which the row numbers of a file may exceed its rows
 
@@ -130,8 +134,9 @@ def _meaning(guess: str, known: KnownNames) -> str:
 def _by_master_data(
     columns: Sequence[Column], by_name: dict[str, str], known: KnownNames
 ) -> Iterator[tuple[str, str]]:
-    """Recognise columns whose values are known funds, counterparties or securities."""
+    """Recognise columns whose values are sides, or known funds, counterparties or securities."""
     tests: dict[str, Callable[[str], object]] = {
+        SIDE: lambda text: text.upper() in SIDES,
         ACCOUNT: known.fund,
         COUNTERPARTY: known.party,
         SECURITY: known.security,
@@ -140,8 +145,9 @@ def _by_master_data(
         fitting = [one for one in columns if _mostly(one, test)]
         chosen = [one for one in fitting if by_name.get(one.place) == meaning]
         unnamed = [one for one in fitting if one.place not in by_name]
-        if not chosen and meaning not in by_name.values():
+        if not chosen and (meaning == SIDE or meaning not in by_name.values()):
             chosen = unnamed[:1]
+        chosen = chosen if meaning == SECURITY else chosen[:1]
         yield from ((one.place, meaning) for one in chosen)
 
 
@@ -171,6 +177,8 @@ def _fits(column: Column, meaning: str) -> bool:
     if meaning == REFERENCE:
         return not _is_row_counter(column)
     if meaning in CHARGES and find_hints(column.name).is_percent:
+        return False
+    if is_quantity(meaning) and _CUMULATIVE.search(column.name):
         return False
     if meaning == VENUE:
         return _mostly(column, FITS[VENUE])

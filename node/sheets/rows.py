@@ -1,8 +1,6 @@
 """Reads the cells of an upload's trade rows into values. A cell that cannot be read gets a finding."""
 
-from collections.abc import Iterator
 from dataclasses import dataclass, field
-from datetime import date
 from decimal import Decimal
 from functools import cached_property
 from typing import Any, Final
@@ -10,11 +8,10 @@ from typing import Any, Final
 from adapters.formats.delimited.grid import GridCell, GridRow
 from adapters.layout import Column
 from adapters.mapping.typed import market_code, standard_code
-from canonical.message import Role
 from canonical.problems import shortened
 from node.mappings.actions import actions_in
-from node.mappings.hints import find_cancel_word, find_format_hints
-from node.mappings.meanings import ACTION, BUY, COUNTERPARTY, CURRENCY, EARLIER, SECURITY, SELL
+from node.mappings.hints import find_cancel_word, find_format_hints, is_ordinary_status
+from node.mappings.meanings import ACTION, COUNTERPARTY, CURRENCY, EARLIER, SECURITY
 from node.sheets.currencies import currency_of
 from node.sheets.findings import Finding
 from node.sheets.known import NameCheck
@@ -25,6 +22,7 @@ from node.sheets.meanings import (
     AMOUNTS,
     BLOCK_QUANTITY,
     FEES,
+    OPPOSITE,
     ORDER,
     PRICE,
     QUANTITY,
@@ -33,17 +31,18 @@ from node.sheets.meanings import (
     SECURITY_NAME,
     SETTLEMENT_DATE,
     SIDE,
+    SIDES,
     TRADE_DATE,
     VENUE,
     is_numeric,
     is_quantity,
 )
-from node.sheets.questions import Option, Question, Scope, options_of
-from node.sheets.selection import CANCEL, SKIP
-from node.sheets.values import is_blank, read_date, read_number
+from node.sheets.questions import Question, options_of
+from node.sheets.terms import FileTerms
+from node.sheets.unread import AMEND, CANCEL, SKIP, check_unread_cells
+from node.sheets.values import is_blank, read_number
 
-NEW, AMEND = "new", "amend"
-_SIDES: Final = {**dict.fromkeys(BUY, "buy"), **dict.fromkeys(SELL, "sell")}
+NEW: Final = "new"
 _ACTIONS: Final = {"": NEW, "NEW": NEW, "新規": NEW, "AMEND": AMEND, "CORRECT": AMEND, "訂正": AMEND}
 _VENUES: Final = {
     "東証": "XTKS",
@@ -62,7 +61,6 @@ class Row:
     source: GridRow
     values: dict[str, Any] = field(default_factory=dict)
     errors: list[Finding] = field(default_factory=list)
-    notes: list[Finding] = field(default_factory=list)
 
     @property
     def line(self) -> int:
@@ -71,13 +69,14 @@ class Row:
 
 
 class RowReader:
-    """Reads rows by one layout. Terms that no column has come from the titles, or from the person."""
+    """Reads rows by one layout."""
 
     def __init__(self, layout: Layout) -> None:
         self._layout, self._known, self._form = layout, layout.known, layout.form
+        self._terms = FileTerms(layout, signs_tell_side=bool(self._side_of_minus))
 
-    def read(self, source: GridRow, *, cancels: bool) -> Row:
-        """Read one row. cancels: the person has said that it cancels a trade."""
+    def read(self, source: GridRow, action: str = "") -> Row:
+        """Read one row. action: AMEND or CANCEL, where the person has said so of it."""
         row = Row(source)
         for index, meaning in self._layout.meanings.items():
             if (value := self._read_cell(row, index, meaning)) is not None:
@@ -86,14 +85,17 @@ class RowReader:
         self._read_security(row)
         remarks = (source.cells[index].text for index in self._layout.columns.get(REMARKS, ()))
         row.values[REMARKS] = " ".join(filter(None, remarks))
-        row.values[ACTION] = CANCEL if cancels else row.values.get(ACTION, NEW)
-        self._add_stated_terms(row)
+        row.values[ACTION] = action or row.values.get(ACTION, NEW)
         self._apply_signs(row)
+        row.errors += self._terms.apply(row.line, row.values)
+        if ACCOUNT in row.values and QUANTITY not in self._layout.columns and BLOCK_QUANTITY in row.values:
+            row.values[QUANTITY] = row.values[BLOCK_QUANTITY]
         currency = currency_of(self._layout, source, row.values.get(SECURITY, ""))
         if isinstance(currency, Finding):
             row.errors.append(currency)
         elif currency:
             row.values[CURRENCY] = currency
+        row.errors += check_unread_cells(self._layout, source, row.values)
         return row
 
     def _read_cell(self, row: Row, index: int, meaning: str) -> object:
@@ -112,11 +114,11 @@ class RowReader:
     def _readers(self) -> dict[str, tuple[str, Any]]:
         """By meaning: the code of the error, and the function that reads a cell's text."""
         return {
-            TRADE_DATE: ("bad_date", self._read_date),
-            SETTLEMENT_DATE: ("bad_date", self._read_date),
+            TRADE_DATE: ("bad_date", self._layout.read_date),
+            SETTLEMENT_DATE: ("bad_date", self._layout.read_date),
             SIDE: ("bad_side", self._read_side),
             ACTION: ("bad_action", self._read_action),
-            COUNTERPARTY: ("unknown_counterparty", self._read_counterparty),
+            COUNTERPARTY: ("unknown_counterparty", self._terms.read_counterparty),
             ACCOUNT: ("unknown_fund", self._known.fund),
             VENUE: ("unknown_venue", lambda text: _VENUES.get(text) or market_code(standard_code(text))),
         }
@@ -139,19 +141,20 @@ class RowReader:
         row.errors.append(Finding(code, row.line, index))
         return None
 
-    def _read_date(self, text: str) -> date | None:
-        return read_date(text, self._layout.date_order, self._layout.uploaded)
-
     def _read_side(self, text: str) -> str:
-        question = Question("side_code", shortened(text), options_of("side", "buy", "sell"), evidence=text)
-        return _SIDES.get(text.upper()) or self._form.ask(question)
+        if side := SIDES.get(text.upper()):
+            return OPPOSITE[side] if self._layout.reverses_side else side
+        options = (*options_of("side", "buy", "sell"), *options_of("minus", SKIP))
+        answer = self._form.ask(Question("side_code", shortened(text), options, evidence=text))
+        return "" if answer == SKIP else answer
 
     def _read_action(self, text: str) -> str:
         if text.upper() in _ACTIONS:
             return _ACTIONS[text.upper()]
         codes = self._action_codes
         is_cancel = text in codes.cancel or find_cancel_word(text)
-        proposed = CANCEL if is_cancel else AMEND if text in codes.amend else NEW
+        is_new = len(text) == 1 or is_ordinary_status(text)
+        proposed = CANCEL if is_cancel else AMEND if text in codes.amend else NEW if is_new else ""
         options = options_of("action", NEW, AMEND, CANCEL)
         return self._form.ask(
             Question("action_code", shortened(text), options, proposed=proposed, evidence=text)
@@ -161,18 +164,6 @@ class RowReader:
     def _action_codes(self) -> Any:
         [column] = (one for one in self._layout.table.columns if one.index == self._layout.column(ACTION))
         return actions_in(Column("", column.name, column.values))
-
-    def _read_counterparty(self, text: str) -> str:
-        if lei := self._known.party(text):
-            return lei
-        proposed = self._known.similar_party(text)
-        return self._form.ask(
-            Question("party", shortened(text), self._partners, proposed=proposed, evidence=text)
-        )
-
-    @cached_property
-    def _partners(self) -> tuple[Option, ...]:
-        return tuple(Option(one.lei, "", one.name) for one in self._known.partners)
 
     def _read_security(self, row: Row) -> None:
         """Identify the security by the first code, and check every other code and name against it."""
@@ -192,10 +183,8 @@ class RowReader:
             check = self._known.compare_name(name, row.values[SECURITY])
             if check is NameCheck.OTHER_SECURITY:
                 row.errors.append(self._security_finding("other_security", row, index))
-            elif check is NameCheck.DIFFERS:
-                self._confirm_name(row, index, name)
-            elif check is NameCheck.UNKNOWN:
-                row.notes.append(Finding("name_unchecked", row.line, index, {"name": shortened(name)}))
+            elif check is NameCheck.DIFFERS or (check is NameCheck.UNKNOWN and len(codes) == 1):
+                self._confirm_name(row, index, name)  # two codes that agree need no name to confirm them
 
     def _confirm_name(self, row: Row, index: int, name: str) -> None:
         """Ask once whether an unfamiliar name belongs to the security of its code."""
@@ -208,60 +197,6 @@ class RowReader:
         return Finding(
             code, row.line, index, {"security": self._known.describe_security(row.values[SECURITY])}
         )
-
-    def _add_stated_terms(self, row: Row) -> None:
-        """Add what holds for the whole file, and check the columns against what the titles state."""
-        for meaning, stated in self._stated.items():
-            index = self._layout.column(meaning)
-            if meaning not in row.values and len(stated) == 1 and not _has_error(row, index):
-                row.values[meaning] = stated[0]
-            elif stated and meaning in row.values and row.values[meaning] not in stated:
-                row.errors.append(Finding("contradicts_title", row.line, index))
-        for meaning, value in self._constants.items():
-            row.values.setdefault(meaning, value)
-
-    @cached_property
-    def _stated(self) -> dict[str, list[Any]]:
-        """The dates and counterparties that the titles state."""
-        notes, found = self._layout.notes, dict[str, list[Any]]()
-        for meaning in (TRADE_DATE, SETTLEMENT_DATE):
-            found[meaning] = [self._read_date(text) for note in notes for text in note.dates(meaning)]
-        firms = [name for note in notes for name in note.firms if not self._known.is_own_name(name)]
-        has_column = COUNTERPARTY in self._layout.columns
-        found[COUNTERPARTY] = list(map(self._known.party if has_column else self._read_counterparty, firms))
-        return {meaning: list(dict.fromkeys(filter(None, values))) for meaning, values in found.items()}
-
-    @cached_property
-    def _constants(self) -> dict[str, Any]:
-        """The terms that the file does not state, as the person gives them for this file."""
-        found: dict[str, Any] = {}
-        for meaning, question in self._missing_terms():
-            if answer := self._form.ask(question):
-                found[meaning] = answer if question.options else date.fromisoformat(answer)
-        if COUNTERPARTY not in self._layout.columns and len(self._partners) == 1:
-            found.setdefault(COUNTERPARTY, self._partners[0].value)
-        return found
-
-    def _missing_terms(self) -> Iterator[tuple[str, Question]]:
-        layout, known = self._layout, self._known
-        missing = {meaning for meaning, stated in self._stated.items() if len(stated) != 1} - {
-            *layout.columns
-        }
-        if TRADE_DATE in missing:
-            days = {self._read_date(text) for note in layout.notes for text in note.other_dates} - {None}
-            proposed = str(days.pop()) if len(days) == 1 else ""
-            yield TRADE_DATE, Question("trade_date", "", (), Scope.FILE, proposed)
-        states_settlement = any(note.dates(SETTLEMENT_DATE) for note in layout.notes)
-        if SETTLEMENT_DATE in missing and (states_settlement or not known.finds_settlement):
-            yield SETTLEMENT_DATE, Question("settlement_date", "", (), Scope.FILE)
-        has_firms = any(note.firms for note in layout.notes)
-        if COUNTERPARTY in missing and len(self._partners) != 1 and not (has_firms and self._form.open):
-            yield COUNTERPARTY, Question("counterparty", "", self._partners, Scope.FILE)
-        if SIDE not in layout.columns and not self._side_of_minus:
-            yield SIDE, Question("side", "", options_of("side", "buy", "sell"), Scope.FILE)
-        if known.own.role is Role.INVESTOR and ACCOUNT not in layout.columns and not layout.fund_columns:
-            funds = tuple(Option(code, "", code) for code in known.funds)
-            yield ACCOUNT, Question("fund", "", funds, Scope.FILE)
 
     @cached_property
     def _side_of_minus(self) -> str:
@@ -284,20 +219,14 @@ class RowReader:
             if not is_quantity(meaning) or not (quantity := row.values.get(meaning)):
                 continue
             row.values[meaning] = abs(quantity)
-            side = minus if quantity < 0 else {"sell": "buy", "buy": "sell"}.get(minus)
+            side = minus if quantity < 0 else OPPOSITE.get(minus)
             if row.values[ACTION] == CANCEL and SIDE in row.values:
                 continue
             if not minus and quantity < 0:
                 row.errors.append(Finding("negative", row.line, index))
             elif minus and row.values.setdefault(SIDE, side) != side:
                 row.errors.append(Finding("sign_of_side", row.line, index))
-        if ACCOUNT in row.values and QUANTITY not in self._layout.columns and BLOCK_QUANTITY in row.values:
-            row.values[QUANTITY] = row.values[BLOCK_QUANTITY]
 
 
 def _shows_percent(cell: GridCell) -> bool:
     return bool(cell.number_format) and find_format_hints(cell.number_format).is_percent
-
-
-def _has_error(row: Row, index: int | None) -> bool:
-    return index is not None and any(error.column == index for error in row.errors)

@@ -7,7 +7,7 @@ from typing import Final
 
 from adapters.formats.delimited.grid import GridCell, GridRow
 from canonical.problems import shortened
-from node.mappings.hints import find_cancel_word
+from node.mappings.hints import find_cancel_word, find_status_word
 from node.mappings.meanings import ACTION, SECURITY
 from node.sheets.findings import Finding
 from node.sheets.layout import Layout
@@ -24,8 +24,8 @@ from node.sheets.meanings import (
 from node.sheets.notes import read_notes
 from node.sheets.questions import Question, Scope, options_of
 from node.sheets.table import TOTAL_FILLED_MAX, RowKind, has_total_label, is_ditto, texts_of
+from node.sheets.unread import AMEND, CANCEL, SEND, SKIP, ask_about_status
 
-SEND, SKIP, CANCEL = "send", "skip", "cancel"
 _EXAMPLE_CHARACTERS: Final = 120
 
 
@@ -33,14 +33,14 @@ _EXAMPLE_CHARACTERS: Final = 120
 class Selection:
     """The rows below the header, sorted by what is done with them.
 
-    trades: with ditto marks and continued cells filled in. cancelling: lines that cancel a trade.
+    trades: with ditto marks and continued cells filled in. actions: AMEND or CANCEL, by line.
     skipped: trade rows that the person has left out.
     """
 
     trades: list[GridRow] = field(default_factory=list)
     totals: list[GridRow] = field(default_factory=list)
     skipped: list[GridRow] = field(default_factory=list)
-    cancelling: set[int] = field(default_factory=set)
+    actions: dict[int, str] = field(default_factory=dict)
     findings: list[Finding] = field(default_factory=list)
 
 
@@ -55,10 +55,11 @@ def select_rows(layout: Layout) -> Selection:
             found.totals.append(row)
         elif kind is RowKind.TRADE:
             above = _fill_in(layout, row, above)
-            decision = _ask_about_row(layout, above, row) or for_all
+            decision = _ask_about_row(layout, above, row) or ask_about_status(layout, above)
+            decision = for_all if decision == SEND else decision
             (found.skipped if decision == SKIP else found.trades).append(above)
-            if decision == CANCEL:
-                found.cancelling.add(row.line)
+            if decision in (AMEND, CANCEL):
+                found.actions[row.line] = decision
     return found
 
 
@@ -69,9 +70,10 @@ def _ask_about_file(layout: Layout) -> str:
         names, options = shortened(", ".join(grid.other_sheets)), options_of("sheets", SKIP)
         layout.form.ask(Question("sheets", names, options, example=grid.sheet))
     for note in layout.notes:
-        if note.cancel_word:
-            question = Question("title_cancels", _pattern(note.text), options_of("file", SEND, CANCEL))
-            decision = CANCEL if layout.form.ask(question) == CANCEL else decision
+        if note.cancel_word or find_status_word(note.text):
+            options = options_of("status", SEND, AMEND, CANCEL)
+            answer = layout.form.ask(Question("title_status", _pattern(note.text), options))
+            decision = answer if answer in (AMEND, CANCEL) else decision
     return decision
 
 
@@ -84,9 +86,13 @@ def _check_note(layout: Layout, row: GridRow) -> Iterator[Finding]:
         for index, meaning in layout.meanings.items()
         if re.search(r"\d", row.cells[index].text) and not row.cells[index].merged_from
     )
-    if is_inside and note.states_terms:
+    if is_inside and (note.states_terms or any(map(layout.known.fund, note.codes))):
         yield Finding("terms_between_rows", row.line)
-    elif is_inside or (note.count is None and (has_figures or len(texts_of(row)) > len(layout.meanings) / 2)):
+    elif is_inside or (
+        note.count is None
+        and not note.totals
+        and (has_figures or len(texts_of(row)) > len(layout.meanings) / 2)
+    ):
         layout.form.ask(Question("note", _pattern(note.text), options_of("note", SKIP), example=_show(row)))
 
 

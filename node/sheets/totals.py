@@ -6,14 +6,16 @@ from decimal import Decimal
 from itertools import accumulate
 
 from adapters.formats.delimited.grid import GridRow
+from canonical.amounts import total
 from node.sheets.drafts import Draft
 from node.sheets.findings import Finding
 from node.sheets.layout import Layout
-from node.sheets.meanings import BLOCK_QUANTITY, PRICE, SIDE, is_numeric
+from node.sheets.meanings import AMOUNTS, BLOCK_QUANTITY, PRICE, SIDE, is_numeric
 from node.sheets.notes import read_notes
 from node.sheets.selection import Selection
+from node.sheets.summary import TradeSummary, summarise
 from node.sheets.table import RowKind
-from node.sheets.values import read_number
+from node.sheets.values import COMMA, POINT, read_number, read_number_text
 
 _ZERO = Decimal(0)
 
@@ -24,14 +26,14 @@ def check_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) 
     lines = [row.line for row in rows]
     sides = {row.line: draft.terms.get(SIDE) for draft in drafts for row in draft.rows}
     starts = {row.line: draft.line for draft in drafts for row in draft.rows}
-    ends = [bisect_left(lines, total.line) for total in selection.totals]
+    ends = [bisect_left(lines, row.line) for row in selection.totals]
     for index, meaning in layout.meanings.items() if selection.totals else ():
         if not is_numeric(meaning) or meaning == PRICE:
             continue
         sums = _running_sums(layout, rows, index, sides, starts)
-        for number, (total, end) in enumerate(zip(selection.totals, ends, strict=True)):
-            stated = read_number(total.cells[index], layout.decimal_mark)
-            if stated is None or total.cells[index].merged_from:
+        for number, (row, end) in enumerate(zip(selection.totals, ends, strict=True)):
+            stated = read_number(row.cells[index], layout.decimal_mark)
+            if stated is None or row.cells[index].merged_from:
                 continue
             previous = [one for one in ends[:number] if one < end]
             trade = bisect_left(lines, starts.get(lines[end - 1], lines[end - 1])) if end else 0
@@ -42,8 +44,9 @@ def check_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) 
             ):
                 start, stop = (previous[-1], end) if previous and end < len(rows) else ranges[0]
                 values = {"stated": stated.value, "sum": sums[0][stop] - sums[0][start]}
-                yield Finding("total_differs", total.line, index, values)
+                yield Finding("total_differs", row.line, index, values)
     yield from _check_counts(layout, selection, drafts)
+    yield from _check_stated_totals(layout, drafts)
 
 
 def _running_sums(
@@ -64,6 +67,39 @@ def _running_sums(
         list(accumulate((value * weight for value, weight in zip(values, one, strict=True)), initial=_ZERO))
         for one in weights
     ]
+
+
+def _check_stated_totals(layout: Layout, drafts: Sequence[Draft]) -> Iterator[Finding]:
+    """Check totals in the text outside the table, which may be those of any figure of the trades."""
+    stated = [(note.line, text) for note in layout.notes for text in note.totals]
+    role = layout.known.own.role
+    trades = [summary for draft in drafts if (summary := summarise(draft.messages, role))]
+    if not stated or len(trades) < len(drafts):  # errors in the rows come first
+        return
+    figures = [
+        (
+            trade.terms.side,
+            {"trades": 1, "rows": len(draft.rows), "value": trade.value, **_sums_of(draft, trade)},
+        )
+        for draft, trade in zip(drafts, trades, strict=True)
+    ]
+    sums = {
+        abs(sum(Decimal(one.get(name, 0)) * {"buy": buy, "sell": sell}[side] for side, one in figures))
+        for name in {name for _, one in figures for name in one}
+        for buy, sell in ((1, 1), (1, 0), (0, 1), (1, -1))
+    }
+    units = {Decimal(1), *(layout.unit(i) for i, meaning in layout.meanings.items() if is_numeric(meaning))}
+    for line, text in stated:
+        numbers = filter(None, (read_number_text(text, mark) for mark in (POINT, COMMA)))
+        if sums.isdisjoint(number.value * unit for number in numbers for unit in units):
+            yield Finding("stated_total_differs", line, values={"stated": text})
+
+
+def _sums_of(draft: Draft, trade: TradeSummary) -> dict[str, Decimal]:
+    """Return a trade's quantity and amounts, both as its rows state them and as they are sent."""
+    stated = {name: total(abs(row.values.get(name, _ZERO)) for row in draft.rows) for name in AMOUNTS}
+    tax = total(fund.consumption_tax or _ZERO for fund in trade.funds)
+    return {**stated, "quantity": trade.quantity, "net": trade.net or _ZERO, "tax": tax}
 
 
 def _check_counts(layout: Layout, selection: Selection, drafts: Sequence[Draft]) -> Iterator[Finding]:

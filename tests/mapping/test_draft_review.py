@@ -97,6 +97,8 @@ UNDECIDED = {
         "rows with now VOID",
     ),
     "status": (table({"Status": "Filled"}, {"Status": "Cancelled"}), "Cancelled cancels a trade"),
+    "cancel flag": (table({"取消区分": "0"}, {"取消区分": "1"}), "no ordinary trade"),
+    "rejected": (table({"Status": "Filled"}, {"Status": "Rejected"}), "no ordinary trade"),
     "cancelled in a title": (table(above="Cancelled trades"), "says Cancelled"),
     "numbered sides": (table({"Side": "1"}), "1 buys in FIX"),
     "row counter": (table({"Ref": "1"}, {"Ref": "2"}, renamed={"Ref": "No."}), "counts from 1"),

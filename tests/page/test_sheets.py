@@ -307,7 +307,9 @@ async def test_a_price_is_compared_with_the_firms_own_trades_only(scene: Scene, 
     await pressed(*await upload("rival", 3111))
     await scene.settled()
     await pages["sp2"].look()
-    assert "recent trades in this security, about 3,111" in (await upload("rival", 31110))[1]
+    _, text = await upload("rival", 31110)
+    assert "recent trades in this security, about 3,111" in text
+    assert "sent in addition, and does not replace it" in text
     assert "3,111" not in (await upload("tanaka", 31110))[1]
 
 

@@ -127,6 +127,7 @@ class RandomUpload:
             "settlement_date": str(self.traded + timedelta(days=2)),
             **dict.fromkeys(("row_void", "note"), "skip"),
             "bare_total": "total",
+            "status": "send",
             "ratios": "quantities",
         }.get(question.topic, "")
 

@@ -5,18 +5,21 @@ from datetime import UTC, date, datetime
 from decimal import Decimal
 from io import BytesIO
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 import saved_sheets as saved
 from founding import BROKER, INVESTOR
 from openpyxl import load_workbook
+from openpyxl.comments import Comment
 from openpyxl.styles import Font
-from uploading import NETWORK, confirmed, empty_view, errors, open_topics, sent
+from uploading import NETWORK, answered, confirmed, empty_view, errors, open_topics, sent
 
 from node.page.showing import sayings
 from node.sheets.plausibility import find_warnings
 from node.sheets.preview import Preview, Upload, preview_upload
+from node.sheets.questions import Question
 from node.sheets.saved_layouts import LayoutFolder, SavedLayout, answers_to_save
 from node.sheets.template import write_template
 
@@ -110,8 +113,9 @@ def test_a_commission_without_a_word_on_tax_is_asked_about():
         (saved.workbook(HEAD, [*ROW[:-1], 18.4], change=formatted("H2", '"€"#,##0.00')), "EUR"),
         (saved.text(HEAD, [*ROW[:-1], "£18.40"]), "GBP"),
         (saved.text([*HEAD, "Currency"], [*ROW[:-1], 18.4, "EUR"]), "EUR"),
+        (saved.workbook(HEAD, [*ROW[:-1], 18.4], change=lambda sheet: setattr(sheet, "title", "HKD")), "HKD"),
     ],
-    ids=["header", "title", "footer", "second header row", "format", "cell", "column"],
+    ids=["header", "title", "footer", "second header row", "format", "cell", "column", "sheet"],
 )
 def test_a_currency_counts_wherever_it_stands(file: bytes, currency: str):
     assert blocks(confirmed(file)) == [(1000, Decimal("18.4"), currency)]
@@ -261,10 +265,118 @@ def test_saved_answers_hold_unless_a_file_states_something_else(tmp_path: Path):
     assert "column" in asked(HEAD, ROW)
 
 
+def test_the_column_with_buy_and_sell_is_the_side_and_an_unsent_one_may_not_contradict_it():
+    head = ["取引区分", *JAPANESE[:3], "売買区分", *JAPANESE[4:]]
+    file = saved.text(head, ["現物", *TERMS[:3], "売付", *ROW[4:]])
+    assert sent(confirmed(file))[0][0].terms.side == "sell"
+    wrong = {"取引区分": "terms/side", "売買区分": "ignored"}
+    assert open_topics(confirmed(file, columns=wrong, side_code="buy")) == ["unread"]
+
+
+@pytest.mark.parametrize("heading", ["【売付】", "Sells", "ファンド：F2"])
+def test_a_heading_between_the_rows_is_not_passed_over(heading: str):
+    file = saved.text([*HEAD[:3], *HEAD[4:]], [*ROW[:3], *ROW[4:]], [heading], [*ROW[:3], *ROW[4:-1], 3100])
+    assert errors(confirmed(file, side="buy")) == [("3", "terms_between_rows")]
+
+
+@pytest.mark.parametrize(
+    ("name", "usual", "odd"),
+    [
+        ("取消区分", "", 1),
+        ("Cancelled", "", "Y"),
+        ("Status", "Filled", "Rejected"),
+        ("TransType", "", "X"),
+        ("Desk", "A", "失効"),
+    ],
+)
+def test_a_status_in_a_column_that_is_not_sent_is_asked_about(name: str, usual: str, odd: object):
+    file = saved.text([*HEAD, name], [*ROW, usual], [*ROW[:-1], 3103, odd])
+    [question] = confirmed(file, columns={name: "ignored"}).form.open
+    assert question.subject == f"{name}: {odd}"
+
+    def answer(one: Question) -> str:
+        return {question.subject: "skip", name: "ignored"}.get(one.subject, one.proposed)
+
+    assert blocks(answered(file, answer)) == [(1000, 2859, "JPY")]
+
+
+@pytest.mark.parametrize("remark", ["単位は千株", "USD建て", "手数料は税込", "BPS"])
+def test_a_unit_in_a_remark_is_asked_about(remark: str):
+    file = saved.text([*HEAD, "備考"], [*ROW, remark])
+    assert open_topics(confirmed(file)) == ["unread"]
+    assert errors(confirmed(file, unread="matters")) == [("I2", "unread")]
+
+
+def test_a_cell_comment_is_shown():
+    file = saved.workbook(
+        HEAD, ROW, change=lambda sheet: setattr(sheet["G2"], "comment", Comment("VOID", "PM"))
+    )
+    [question] = confirmed(file).form.open
+    assert (question.subject, question.example) == ("G2", "VOID")
+
+
+@pytest.mark.parametrize(
+    "rows",
+    [
+        ([*HEAD, "手数料", "内消費税"], [*ROW, 3144, 285]),
+        ([*HEAD, "手数料"], [*ROW, 3144], [], ["※手数料には消費税が含まれております"]),
+        ([*HEAD, "Brokerage"], [*ROW, 3144], [], ["Brokerage is inclusive of 10% JCT"]),
+    ],
+)
+def test_other_ways_to_say_that_tax_is_included(rows: tuple):
+    assert amounts(confirmed(saved.text(*rows))) == [(2859, 285, 2_862_144)]
+
+
+@pytest.mark.parametrize(
+    ("agreeing", "differing", "error"),
+    [
+        ("Total quantity: 1,000", "Total quantity: 5000", ("1", "stated_total_differs")),
+        ("約定代金合計：2,859,000円", "約定代金合計：9999999円", ("1", "stated_total_differs")),
+        ("Fund: F1", "Fund: F2", ("F3", "contradicts_title")),
+        ("買付明細", "売付明細", ("D3", "contradicts_title")),
+        ("Settlement: T+2", "Settlement: T+4", ("B3", "contradicts_title")),
+    ],
+)
+def test_a_title_has_to_agree_with_the_rows(agreeing: str, differing: str, error: tuple[str, str]):
+    assert confirmed(saved.text([agreeing], HEAD, ROW)).can_be_sent
+    assert errors(confirmed(saved.text([differing], HEAD, ROW), title_side="sell")) == [error]
+
+
+def test_a_title_gives_the_side_and_the_fund():
+    file = saved.text(
+        ["売付明細"], ["ファンド：F2"], [*HEAD[:3], "Code", *HEAD[6:]], [*ROW[:3], 7203, *ROW[6:]]
+    )
+    [(split,)] = sent(confirmed(file))
+    assert (split.terms.side, split.allocations[0].account.code) == ("sell", "F2")
+
+
+def test_a_correction_of_nothing_is_not_sent_as_a_new_trade():
+    file = saved.text(["訂正連絡票"], HEAD, ROW)
+    assert open_topics(confirmed(file)) == ["title_status"]
+    assert open_topics(confirmed(file, title_status="amend")) == ["nothing_to_correct"]
+
+
+def test_a_brokers_own_side_funds_and_running_totals_are_not_taken_for_granted():
+    head, row = [*HEAD[:2], "Client", "Our Side", *HEAD[4:]], [*ROW[:2], "Investor", "Sell", *ROW[4:]]
+    file = saved.text(head, row)
+    assert open_topics(confirmed(file, BROKER)) == ["whose_side", "unsent_amounts"]
+    [(notice,)] = sent(confirmed(file, BROKER, whose_side="broker", unsent_amounts="confirm"), BROKER)
+    assert notice.terms.side == "buy"
+    fills = saved.text([*head[:5], "Cum Qty", "Avg Px"], [*row[:5], 100, 2850], [*row[:5], 400, 2853])
+    assert errors(confirmed(fills, BROKER)) == [("", "column_missing")]
+
+
+def test_a_name_in_another_script_is_confirmed_unless_two_codes_agree():
+    assert open_topics(confirmed(saved.text([*HEAD, "銘柄名"], [*ROW, "ソニー"]))) == ["security_name"]
+    assert confirmed(saved.text([*HEAD, "ISIN", "銘柄名"], [*ROW, "JP3633400001", "トヨタ"])).can_be_sent
+
+
 def test_warnings_of_the_implausible():
     def warnings(row: list[Any], prices: Sequence[tuple[int, str]] = ()) -> list[str]:
         [trade] = confirmed(saved.text(HEAD, row)).trades
-        recent = {"JP3633400001": [(Decimal(price), currency) for price, currency in prices]}
+        recent = {
+            "JP3633400001": [SimpleNamespace(price=Decimal(one), currency=code) for one, code in prices]
+        }
         return [one.code for one in find_warnings(trade.after, NETWORK, INVESTOR, recent, TRADED)]
 
     assert warnings(ROW, [(2800, "JPY")]) == []

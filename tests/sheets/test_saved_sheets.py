@@ -91,7 +91,7 @@ def test_the_split_alone(file: Saved):
 def test_nothing_of_a_new_layout_is_sent_before_it_is_confirmed():
     preview = read(saved.japanese_text())
     assert not preview.can_be_sent
-    assert open_topics(preview) == ["column"] * 12 + ["currency_of_country"]
+    assert open_topics(preview) == ["column"] * 12 + ["currency_of_country", "tax"]
 
 
 def test_what_is_sold_may_have_a_minus():
@@ -225,7 +225,10 @@ def test_a_file_that_says_too_little_names_the_missing_columns():
         (b"Dear all,\r\nplease find the trades of today below.\r\n", "No table of trades was found"),
         (b"a,b\r\n" * 1_000_001, "the limit is 5,000,000"),
         (saved.text(HEAD, *[[*COMMON, 100, "F1", 5]] * 1_001), "more than 1,000 rows"),
-        (saved.text(HEAD, [*COMMON, 100, "F1", 5], ["件数", 3]), "counts 3, and has 1 rows"),
+        (
+            saved.text(HEAD, [*COMMON, 100, "F1", 5], ["件数", 3]),
+            "counts 3, and the rows of trades come to 1",
+        ),
     ],
     ids=["pdf", "old", "damaged", "unpacked", "letter", "bytes", "rows", "rows that are lost"],
 )
