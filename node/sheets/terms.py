@@ -117,5 +117,6 @@ def _settles_sooner(values: dict[str, Any], days: int) -> bool:
     """Tell whether a row settles before T+days. A later date may be due to holidays."""
     if TRADE_DATE not in values or SETTLEMENT_DATE not in values:
         return False
-    between = range(1, min((values[SETTLEMENT_DATE] - values[TRADE_DATE]).days, 2 * days + 7) + 1)
-    return sum((values[TRADE_DATE] + timedelta(days=n)).weekday() < _SATURDAY for n in between) < days
+    traded: date = values[TRADE_DATE]
+    between = range(1, min((values[SETTLEMENT_DATE] - traded).days, 2 * days + 7) + 1)
+    return sum((traded + timedelta(days=n)).weekday() < _SATURDAY for n in between) < days

@@ -76,7 +76,7 @@ def _check_stated_totals(layout: Layout, drafts: Sequence[Draft]) -> Iterator[Fi
     trades = [summary for draft in drafts if (summary := summarise(draft.messages, role))]
     if not stated or len(trades) < len(drafts):  # errors in the rows come first
         return
-    figures = [
+    figures: list[tuple[str, dict[str, Decimal | int]]] = [
         (
             trade.terms.side,
             {"trades": 1, "rows": len(draft.rows), "value": trade.value, **_sums_of(draft, trade)},
@@ -84,7 +84,7 @@ def _check_stated_totals(layout: Layout, drafts: Sequence[Draft]) -> Iterator[Fi
         for draft, trade in zip(drafts, trades, strict=True)
     ]
     sums = {
-        abs(sum(Decimal(one.get(name, 0)) * {"buy": buy, "sell": sell}[side] for side, one in figures))
+        abs(total(Decimal(one.get(name, 0)) * {"buy": buy, "sell": sell}[side] for side, one in figures))
         for name in {name for _, one in figures for name in one}
         for buy, sell in ((1, 1), (1, 0), (0, 1), (1, -1))
     }
