@@ -1,6 +1,6 @@
-"""The formats and links that there are, a row each. Whoever needs one asks here, never for it by name.
+"""Registry of all formats, layouts and links. Other code looks them up here, never by import.
 
-docs/contributing/adding-a-format.md has the steps for another.
+docs/contributing/adding-a-format.md explains how to add one.
 """
 
 from collections.abc import Callable, Mapping
@@ -41,11 +41,10 @@ from adapters.links.mqtt.settings import MqttLinkSettings
 
 @dataclass(frozen=True, slots=True)
 class LinkRow:
-    """settings: its part of a client's file.
+    """Registry entry of one kind of link (transport).
 
-    make: one link for all clients that use it, from their settings by client, a folder for its own files, and
-    what the node does about refusals. None where nothing is sent: clients come to the node's API for their
-    answers, or get none.
+    settings: the model of [link] in a client's file. make: builds one link for all its clients, from their
+    settings, a state folder and the rejection handler; None if clients poll the API or get no answers.
     """
 
     settings: type[LinkSettings]
@@ -69,10 +68,7 @@ LAYOUTS: dict[str, LayoutRow] = {
     "delimited": LayoutRow(DelimitedLayout, delimited_places, delimited_sketch),
     "fixed_width": LayoutRow(FixedWidthLayout, fixed_width_places, fixed_width_sketch),
 }
-"""The formats whose files look as a mapping says under [layout], for tools that check and start mappings.
-
-A sample is shown to them in this order.
-"""
+"""The formats whose structure a mapping defines under [layout], in the order tried on a sample."""
 
 LINKS: dict[str, LinkRow] = {
     "copies": LinkRow(CopiesLinkSettings, None),

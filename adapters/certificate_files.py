@@ -1,4 +1,4 @@
-"""Certificates and their private keys as PEM files, and what is wrong with them."""
+"""Loads PEM certificates and private keys, and explains why a file cannot be used."""
 
 from pathlib import Path
 from typing import Any
@@ -19,7 +19,7 @@ class CertificateError(YakujoError):
 
 
 def certificates_in(path: Path) -> tuple[Certificate, ...]:
-    """The certificates in a file. Raises CertificateError."""
+    """Load all certificates in a PEM file. Raises CertificateError."""
     try:
         raw = path.read_bytes()
     except OSError as error:
@@ -32,7 +32,7 @@ def certificates_in(path: Path) -> tuple[Certificate, ...]:
 
 
 def key_of(path: Path, raw: bytes) -> Any:
-    """The private key that `path` holds as `raw`. Raises CertificateError."""
+    """Parse `raw`, read from `path`, as an unencrypted PEM private key. Raises CertificateError."""
     try:
         return load_pem_private_key(raw, None)
     except (ValueError, TypeError) as error:  # TypeError: it wants a passphrase
@@ -41,7 +41,7 @@ def key_of(path: Path, raw: bytes) -> Any:
 
 
 def _remedy(path: Path, raw: bytes, wanted: str) -> str:
-    """What to do with a file that holds something else. wanted: "certificate" or "key"."""
+    """Return advice for a file that is not the expected PEM. wanted: "certificate" or "key"."""
     if wanted == "key" and b"ENCRYPTED" in raw:  # in the first line of the key, or in the second
         return f"write it again with `openssl pkey -in {path} -out key.pem`, which asks for the passphrase"
     if b"-----BEGIN " in raw:
@@ -56,12 +56,12 @@ def _remedy(path: Path, raw: bytes, wanted: str) -> str:
 
 
 def matching(certificate: Certificate, key: Any) -> bool:
-    """Whether the key is that of the certificate."""
+    """Return whether a private key belongs to a certificate."""
     return bool(key.public_key() == certificate.public_key())
 
 
 def fault_of_pair(certificate_file: Path, key_file: Path) -> str:
-    """Why a server cannot use the two; empty where nothing is found."""
+    """Return why a TLS server cannot use a certificate file with a key file; empty if it can."""
     try:
         own = certificates_in(certificate_file)[0]
         key = key_of(key_file, key_file.read_bytes())

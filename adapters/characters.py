@@ -1,11 +1,8 @@
-"""The characters of a client's file, whatever set its bytes are in.
+"""Detects the character set of a client's file and decodes it.
 
-    as_utf_8(raw)   an XML file, which declares its character set, in UTF-8
-    text_of(raw)    a file that declares nothing, as text
-
-The Japanese sets are read as Windows reads them, so that a name is the same text here as in a CP932 file, on
-every system; the XML library's own tables differ. Where a declaration names a set that the bytes are not in,
-and they are UTF-8, they are read so: programs that make up a file in memory often declare UTF-16.
+Japanese sets are decoded as Windows does, so that a name equals the same name in a CP932 file on every
+system; the XML library's own tables differ. A file that declares the wrong set but is valid UTF-8 is read as
+UTF-8: programs that build a file in memory often declare UTF-16.
 """
 
 import codecs
@@ -15,7 +12,7 @@ import unicodedata
 from adapters import windows_jis
 
 UNSEEN_MARKS = "\xad\u200b-\u200f\u202a-\u202e\u2060-\u206f\ufeff"
-"""Within the brackets of a pattern: what nobody sees, such as marks for the direction of a text."""
+"""Invisible characters, such as direction marks, for use in a regular expression's character class."""
 UNSEEN = re.compile(f"[{UNSEEN_MARKS}]+")
 _APART = re.compile("[^\\W\\d_][\u0300-\u036f\u3099\u309a]+")
 """A letter whose accent or sound mark is a character of its own, as macOS stores names."""
@@ -44,7 +41,7 @@ _AS_WINDOWS = str.maketrans("〜‖−¢£¬", "～∥－￠￡￢")
 
 
 class UndecodableError(ValueError):
-    """Nobody can tell the characters of a file. line: where it shows."""
+    """A file's character set is unknown, ambiguous or wrong. line: where decoding fails."""
 
     def __init__(self, text: str, line: int) -> None:
         super().__init__(text)
@@ -52,9 +49,9 @@ class UndecodableError(ValueError):
 
 
 def as_utf_8(raw: bytes) -> bytes:
-    """`raw` in UTF-8, without a byte order mark. What is UTF-8 by its mark or declaration is left as it is.
+    """Convert an XML file from its declared character set to UTF-8 without a byte order mark.
 
-    Raises UndecodableError.
+    Bytes marked or declared as UTF-8 are not checked. Raises UndecodableError.
     """
     if raw.startswith(codecs.BOM_UTF8):
         return raw.removeprefix(codecs.BOM_UTF8)
@@ -71,9 +68,9 @@ def as_utf_8(raw: bytes) -> bytes:
 
 
 def text_of(raw: bytes, expected: str = "utf-8") -> str:
-    """The text in `raw`, without a byte order mark. expected: what its sender usually writes.
+    """Decode a file that declares no character set, and drop its byte order mark.
 
-    Raises UndecodableError.
+    expected: the set that its sender usually uses. Raises UndecodableError.
     """
     if not (codec := _of_zeros(raw[:4])):
         raw = raw.rstrip(b"\0")  # the rest of a program's buffer
@@ -82,12 +79,12 @@ def text_of(raw: bytes, expected: str = "utf-8") -> str:
 
 
 def composed(text: str) -> str:
-    """`text` with one character for each letter with its marks, as others write it; else as it is."""
+    """Combine each letter and its separate accent or voicing mark into one character (NFC)."""
     return _APART.sub(lambda found: unicodedata.normalize("NFC", found[0]), text)
 
 
 def codec_named(name: str) -> str:
-    """Python's codec for the name of a character set; empty for one that is not known."""
+    """Return Python's codec name for a character set; empty if the set is not supported."""
     try:
         return _of_name(name.lower())
     except UndecodableError:

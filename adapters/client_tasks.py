@@ -1,4 +1,4 @@
-"""A task for each client, begun and ended while those of the others go on.
+"""Runs one asyncio task per client, each started and stopped without disturbing the others.
 
 tasks = ClientTasks(serve)        serve(client) runs until it is cancelled
 await tasks.run()                 until cancelled; ends with the first error of any
@@ -16,10 +16,9 @@ UNBROKEN_SECONDS_MAX = 5.0
 
 
 class ClientTasks:
-    """what: stands before the client's name in logs and errors.
+    """A task group with one task per client. what: the prefix of the task names.
 
-    unbroken: a lock for each client. What its task does while it holds the lock is finished before `end`
-    cancels the task, unless that takes longer than some seconds.
+    unbroken: a lock per client. `end` waits a few seconds for it, so that work in progress can finish.
     """
 
     def __init__(self, what: str, serve: Callable[[str], Coroutine[Any, Any, None]]) -> None:
@@ -33,7 +32,7 @@ class ClientTasks:
         return client in self._tasks
 
     async def run(self) -> None:
-        """Run them until cancelled."""
+        """Run all clients' tasks until cancelled, or until one raises."""
         try:
             async with asyncio.TaskGroup() as self._group:
                 self.begin(list(self._tasks))
@@ -42,14 +41,14 @@ class ClientTasks:
             self._group = None
 
     def begin(self, clients: Iterable[str]) -> None:
-        """Begin the tasks of these clients, which have none yet."""
+        """Start a task for each of these clients, which must not have one yet."""
         for client in clients:
             name = f"{self._what} {client}"
             running = self._group.create_task(self._serve(client), name=name) if self._group else None
             self._tasks[client] = running
 
     async def end(self, clients: Iterable[str]) -> None:
-        """Return when the tasks of these clients have ended."""
+        """Cancel the tasks of these clients and wait for them to finish."""
         await asyncio.gather(*(self._end(client) for client in clients if client in self._tasks))
 
     async def _end(self, client: str) -> None:

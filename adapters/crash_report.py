@@ -1,12 +1,7 @@
-"""What may be told of an error that nobody foresaw: its kind and its way through the code, never a value.
+"""Describes unexpected exceptions by type and traceback, without leaking message content.
 
-    kind_of(error)      "ValidationError", or "AssertionError: the store is an old copy"
-    place_of(error)     "rows.py:151", where it was raised
-    trace_of(error)     kind and frames, also of the errors that led to it
-    tell_uncaught(tell) what Python would print by itself goes to `tell`
-
-A library's text may quote a message: those of pydantic, json, lxml and KeyError do. The project's own
-sentences quote none, so they stay.
+The exception texts of pydantic, json, lxml and KeyError may quote a client's message, so they are omitted.
+Yakujo's own texts quote none and are included.
 """
 
 import sys
@@ -22,7 +17,7 @@ Tell = Callable[[BaseException], None]
 
 
 def kind_of(error: BaseException) -> str:
-    """The kind of an error, with its text where that is a sentence of the project's own."""
+    """Return an exception's type name, followed by its text if that cannot quote a client's data."""
     kind = type(error).__name__
     if isinstance(error, OSError) and error.strerror:
         return f"{kind}: {error.strerror}"
@@ -31,13 +26,13 @@ def kind_of(error: BaseException) -> str:
 
 
 def place_of(error: BaseException) -> str:
-    """The file and line where an error was raised."""
+    """Return the file and line where an exception was raised, such as "rows.py:151"."""
     frames = traceback.extract_tb(error.__traceback__)
     return f"{Path(frames[-1].filename).name}:{frames[-1].lineno}" if frames else "nowhere"
 
 
 def trace_of(error: BaseException) -> str:
-    """All that led to an error, the first cause first, each with its frames."""
+    """Format the traceback of an exception and its causes, root cause first, without client data."""
     return "\n".join(_traced(error, set()))
 
 
@@ -57,7 +52,7 @@ def _traced(error: BaseException, told: set[int]) -> Iterator[str]:
 
 
 def tell_uncaught(tell: Tell) -> None:
-    """Have `tell` hear of each error that nobody catches, in any thread; Python itself says no more of it."""
+    """Pass uncaught exceptions of all threads to the callback `tell` instead of printing them."""
 
     def heard(_: object, error: BaseException | None, __: object) -> None:
         if error is not None and not isinstance(error, SystemExit):

@@ -1,4 +1,4 @@
-"""A client's own document, in JSON or XML: where its messages stand, as its mapping states it under [layout].
+"""The [layout] settings that locate messages in a client's own JSON or XML document.
 
     {"sent": "2026-11-20", "batch": {"number": 7, "trades": [{"ref": "A1"}, {"ref": "A2"}]}}
 
@@ -16,9 +16,9 @@ from adapters.format import Decoded, Fields
 from canonical.problems import Problem, Rule
 
 AROUND: Final = ".."
-"""The name under which a message has what stands around it."""
+"""The field name under which a message holds the enclosing part of its document."""
 TEXT: Final = "#"
-"""The name under which an entry of a list has its text, where it is no more than that."""
+"""The field name that holds the value of a list entry which is plain text."""
 WHOLE_FILE: Final = "file"
 MESSAGES_MAX: Final = 100_000
 TOO_MANY: Final = f"The file has more than {MESSAGES_MAX:,} messages; split it."
@@ -29,7 +29,7 @@ Place = tuple[str, ...]
 
 
 class DocumentLayout(BaseModel):
-    """One kind of document.
+    """The location of the messages in one kind of JSON or XML document.
 
     name: what a message is called in Decoded.message. messages: the place of the one message or of the list
     of them; or a table of several, each with the name of its messages.
@@ -44,32 +44,32 @@ class DocumentLayout(BaseModel):
 
     @cached_property
     def places(self) -> Mapping[Place, str]:
-        """The names of the messages by the steps to them."""
+        """The message names, keyed by their path in the document."""
         named = {self.name: self.messages} if isinstance(self.messages, str) else self.messages
         return {tuple(filter(None, place.split("/"))): name for name, place in named.items()}
 
     def place_of(self, message: str) -> Place:
-        """Where messages of this name go out."""
+        """Return the path at which outgoing messages of this name are written."""
         return next(
             (place for place, name in self.places.items() if name == message), next(iter(self.places))
         )
 
     def nothing_found(self) -> Decoded:
-        """What becomes of a document without messages."""
+        """Build the decoding result that rejects a document without messages."""
         places = ", ".join("/".join(place) for place in self.places)
         where = f" at {places}: put yours there" if places else ""
         text = f"There is no message{where}; if you have nothing to send, send no file."
         return self.refused(Rule.EMPTY, text)
 
     def refused(self, rule: Rule, text: str, line: int | None = None, value: str = "") -> Decoded:
-        """What becomes of a document of which nothing can be used."""
+        """Build the decoding result that rejects a whole document with one problem."""
         name = next(iter(self.places.values()))
         problem = Problem(field=WHOLE_FILE, value=value, rule=rule, text=text, line=line)
         return Decoded(name, {}, (problem,))
 
 
 def without_nothing_around(fields: Fields) -> Fields:
-    """The fields of a message, without `..` where nothing stands around it."""
+    """Return a message's fields, without `..` if the enclosing document has no other content."""
     around = fields.get(AROUND)
     while isinstance(around, dict):
         if around.keys() - {AROUND}:

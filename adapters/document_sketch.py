@@ -1,4 +1,4 @@
-"""A first layout for a sample of a document, JSON or XML: where its messages stand, and what is in them."""
+"""Infers a draft layout from a sample JSON or XML document: message location and fields."""
 
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
@@ -11,9 +11,9 @@ _FIELDS_MIN = 4  # of a trade: fewer are what stands around trades, or a part of
 
 
 def sketched(decode: Callable[[str], Sequence[Decoded]]) -> Sketch | None:
-    """What a sample looks like; None where it is no such document.
+    """Infer a draft layout and field list from a JSON or XML sample; None if it is not usable.
 
-    decode: reads it with its messages at a place; "" for the whole document.
+    decode: decodes the sample with its messages at a given path; "" for the whole document.
     """
     whole = decode("")
     if not whole[0].fields:

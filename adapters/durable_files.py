@@ -1,7 +1,7 @@
-"""Files that are there after a power cut, under their names.
+"""File operations that survive a power cut.
 
-A disk keeps what a file holds and how it is called apart, and in any order. So the content comes first, then
-the name, then the folder: after a crash there is the old file or the new one, whole.
+A disk persists content and directory entries separately and in any order. So the content is synced first,
+then renamed, then the folder is synced: a crash leaves the old file or the new one, complete.
 """
 
 import errno
@@ -10,7 +10,7 @@ from pathlib import Path
 
 
 def put_in_place(part: Path, path: Path) -> None:
-    """Give a written file its name, in the place of an earlier one; on disk when this returns."""
+    """Atomically rename the written file `part` to `path`, syncing the file and its folders."""
     _sync(part, os.O_RDONLY)
     part.replace(path)
     for folder in {path.parent, part.parent}:
@@ -18,7 +18,7 @@ def put_in_place(part: Path, path: Path) -> None:
 
 
 def make_folder(folder: Path) -> None:
-    """Make a folder for this user alone, and what is missing above it; on disk when this returns."""
+    """Create a private folder (mode 0700) and any missing parents, and sync them to disk."""
     missing = [each for each in (folder, *folder.parents) if not each.exists()]
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     for made in missing:
@@ -26,7 +26,7 @@ def make_folder(folder: Path) -> None:
 
 
 def sync(folder: Path) -> None:
-    """Have the disk keep the names in a folder: a rename alone may be undone by a power cut."""
+    """Fsync a folder's entries: without that, a power cut may undo a rename."""
     try:
         _sync(folder, os.O_RDONLY | os.O_DIRECTORY)
     except OSError as error:

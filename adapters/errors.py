@@ -1,4 +1,4 @@
-"""The root of the errors that the outside can cause.
+"""The base class of all errors with an external cause, and their exit codes.
 
     YakujoError                         its text says what to do; exit_code: what the running node ends with
         2   a person must mend it first: settings, keys, mappings, the network file, a damaged store
@@ -12,6 +12,6 @@ from typing import ClassVar
 
 
 class YakujoError(Exception):
-    """Something outside Yakujo is wrong. The text says what, and what to do about it."""
+    """Base class of errors caused outside Yakujo. The message states the cause and the remedy."""
 
     exit_code: ClassVar[int] = 2

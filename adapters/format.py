@@ -1,8 +1,8 @@
-"""What a format is: two pure functions between bytes and fields, and its part of a client's file.
+"""The interface of a message format: a pure codec between bytes and fields, plus its settings.
 
-Fields are a tree of text: a name holds a text, a group (a list of trees) or a part (one tree). Names are
-the format's own: FIX tags ("54"), ISO 20022 element names ("TradDtls", attributes as "@Ccy"), column
-headers. The order in the tree is the order in the bytes. Numbers stay text until a mapping reads them.
+Fields are a tree of text: a name holds a text, a group (a list of trees) or a part (one tree). Names are the
+format's own: FIX tags ("54"), ISO 20022 element names ("TradDtls", attributes as "@Ccy"), column headers. The
+order in the tree is the order in the bytes. Numbers stay text until a mapping reads them.
 
     decode(raw)      -> one Decoded per message found in the bytes; never raises for what bytes can cause
     encode(messages) -> the bytes of these messages
@@ -24,10 +24,10 @@ Fields: TypeAlias = dict[str, Value]
 
 
 class FieldsOfShape(dict[str, Value]):
-    """Fields as a codec has read them, which nobody changes in place.
+    """Decoded fields with a key for their structure. They must not be modified in place.
 
-    shape: equal for messages in which the same stands, whatever it says: names, parts and lists, and no empty
-    text. So a mapping need not look for what another message of the shape did not have.
+    shape: equal for messages with the same names, parts and lists and no empty text, whatever their values. A
+    mapping can thus skip the fields that an earlier message of that shape lacked.
     """
 
     __slots__ = ("shape",)
@@ -47,16 +47,14 @@ class NetworkReceipt:
 
 @dataclass(frozen=True, slots=True)
 class Decoded:
-    """One native message: its type in the format's words, its fields, and what is wrong with them.
+    """One message in a client's own format: its type, its fields, and any decoding problems.
 
-    message: "AS", "setr.027.001.05", or the name of a file layout; empty where it cannot be told.
-    fields: as far as they could be read; they serve to answer the sender even where problems exist.
-    problems: why nobody can tell what the message says, or rely on it; each refuses it.
-    line: the line in the file where the message starts, from 1; None where there are no lines.
-    doubts: fields that can mean two things, such as one given twice with two values; each refuses the message
-    where its mapping reads the field.
-    find_objections: works out `objections`, which few ask for.
-    receipt: where this is the copy of a settlement instruction behind the network's answer to it.
+    message: "AS", "setr.027.001.05", or the name of a file layout; empty if unknown. fields: as far as they
+    could be read; used to answer the sender even if there are problems. problems: decoding errors, each of
+    which rejects the message. line: where it starts in its file, from 1; None without lines. doubts:
+    ambiguous fields, such as one given twice with two values; each rejects the message if its mapping reads
+    the field. find_objections: computes `objections` on demand. receipt: the network's ACK or NAK, if this is
+    the copy of a settlement instruction returned with it.
     """
 
     message: str
@@ -69,9 +67,9 @@ class Decoded:
 
     @property
     def objections(self) -> tuple[Problem, ...]:
-        """What the standard objects to, though the message can be read: they refuse nothing.
+        """Violations of the format's standard that do not by themselves reject the message.
 
-        They say better than a mapping what is wrong with a field that it misses or cannot read.
+        They explain a missing or unreadable field better than a mapping can.
         """
         return self.find_objections()
 
@@ -80,44 +78,44 @@ class Format(Protocol):
     """A codec of one client's format, made once from its settings. Pure: no I/O after construction."""
 
     def decode(self, raw: bytes) -> tuple[Decoded, ...]:
-        """The messages in `raw`; at least one, with problems, where nothing could be read."""
+        """Decode all messages in `raw`. Unreadable bytes give one message with problems."""
         ...
 
     def encode(self, messages: Sequence[Decoded]) -> bytes:
-        """The bytes of `messages`, in order. The caller gives only fields that the format can say."""
+        """Encode `messages` in order. The caller passes only fields that the format supports."""
         ...
 
 
 @runtime_checkable
 class JoiningFormat(Format, Protocol):
-    """A format whose files can be put together without reading them."""
+    """A format that can merge encoded files without decoding them."""
 
     def joined(self, files: Sequence[bytes]) -> bytes:
-        """One file that says all that these say, which `encode` has made."""
+        """Merge files produced by `encode` into one file with all their messages."""
         ...
 
 
 def joined(codec: Format, files: Sequence[bytes]) -> bytes:
-    """One file that says all that these say, which the codec has written."""
+    """Merge files written by `codec` into one file with all their messages."""
     if isinstance(codec, JoiningFormat):
         return codec.joined(files)
     return codec.encode([message for raw in files for message in codec.decode(raw)])
 
 
 class FormatSettings(BaseModel):
-    """A format's part of a client's file, what the node must know of the format, and how its codec is made.
+    """Base class for a format's settings in a client's file, its traits, and its codec factory.
 
-    In the file it is `format = "fix"`, or a table where the client needs more than the defaults:
-    `format = { kind = "fix", begin_string = "FIX.4.2" }`.
+    In the file it is `format = "fix"`, or a table such as `format = { kind = "fix", begin_string = "FIX.4.2"
+    }`.
 
-    carried_alone: each message goes out by itself. Else all messages of one answer go out as one file.
-    last_refusal: the mapping that refuses what no other answer fits; empty where the usual answers always do.
-    objects: its codecs tell what the standard objects to in a message that can be read.
-    names_bics: headers name the institution and the SP by their BICs.
-    name_length: of a native message's name without its version; None where messages have none.
-    names_blocks_alike: both sides call a block by one name, whoever has given it.
-    says_less: it has no room for all that answers and copies say, and traces tell what was lost.
-    unmapped: the one native message of a format that is the canonical layout itself and needs no mappings.
+    - carried_alone: each message is sent separately; otherwise all messages of one answer form one file.
+    - last_refusal: the fallback mapping for rejections; empty if the usual answers always fit.
+    - objects: its codecs report violations of the standard in messages that are still readable.
+    - names_bics: headers name the institution and the service provider by BIC.
+    - name_length: length of a message type without its version; None if types have no version.
+    - names_blocks_alike: both sides use the same reference for a block, whoever assigned it.
+    - says_less: it cannot carry everything in answers and copies; traces show what was lost.
+    - unmapped: the one message type of a format that is canonical already and needs no mappings.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -135,16 +133,16 @@ class FormatSettings(BaseModel):
 
     @property
     def choices(self) -> dict[str, str]:
-        """What mappings may ask under "@client" of how this client wants things said."""
+        """The client's output options, which mappings can test under "@client"."""
         return {}
 
     @property
     def sends_alone(self) -> bool:
-        """Whether each message goes out by itself, by the format or by the client's wish."""
+        """Whether each message is sent separately, as the format or the client requires."""
         return self.carried_alone
 
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
-        """The codec for one native message. layout: what its mapping says under [layout].
+        """Build the codec for one native message type. layout: the [layout] table of its mapping.
 
         Raises ValueError or YakujoError, with what to change, where settings or layout cannot be used.
         """
@@ -155,7 +153,7 @@ class FormatSettings(BaseModel):
         return self.codec(message, layout)
 
     def read_as(self, message: str, agreed: Collection[str]) -> str:
-        """The native message, of those agreed on, as which `message` is read: another version, if need be."""
+        """Return `message` if it is an agreed type, else its newest agreed version, if there is one."""
         name = message[: self.name_length]
         versions = (other for other in agreed if other[: self.name_length] == name)
         return message if message in agreed else max(versions, default=message)

@@ -1,4 +1,4 @@
-"""How deep a JSON text is nested, told before it is read: a reader would run out of its stack."""
+"""Checks the nesting depth of JSON before parsing, so that the parser cannot overflow its stack."""
 
 import re
 
@@ -7,7 +7,7 @@ _MARK = re.compile(r'(?:[^"\[\]{}]++|"(?:[^"\\]++|\\.)*+(?:"|\\?\Z))*+([\[\]{}]|
 
 
 def is_deeper(text: str, levels: int) -> bool:
-    """Whether `text` is nested deeper than so many levels, whether it is JSON or not."""
+    """Return whether the brackets in `text` nest deeper than `levels`; it need not be valid JSON."""
     depth = 0
     for mark in _MARK.finditer(text):
         depth += {"[": 1, "{": 1, "]": -1, "}": -1, "": 0}[mark[1]]

@@ -1,7 +1,7 @@
-"""What tools for mappings ask of a format whose files look as their mapping says under [layout].
+"""Types that mapping tools use for formats whose file structure a mapping defines under [layout].
 
-A format has a row in LAYOUTS of adapters/catalog.py where its layout is the client's own choice, as the
-columns of a file are. Formats whose messages a standard describes have none.
+A format is listed in LAYOUTS of adapters/catalog.py if the client chooses its layout, such as the columns of
+a file. Formats whose messages a standard defines are not.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -13,12 +13,12 @@ from pydantic import BaseModel
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """A native field of a sample. place: as a mapping names it. name: what people call it; empty for none.
+    """One field of a client's sample file, with the values found in it.
 
-    values: in each record, empty texts too. group: the list of a message in whose entries it stands.
-    codes: what the client's own list of fields says of its codes: {"1": "新規"}.
-    second_name: its text in a second header row. number_formats: of its cells in a workbook.
-    doubt: why its figures may have another decimal mark than the layout says, and what to do.
+    place: its path in a mapping. name: its label, if any. values: one per record, empty ones too. group:
+    the repeating group that holds it. codes: from the client's field specification, {"1": "新規"}.
+    second_name: its text in a second header row. number_formats: of its workbook cells. doubt: a warning
+    that its numbers may use another decimal mark than the layout.
     """
 
     place: str
@@ -33,11 +33,11 @@ class Column:
 
 @dataclass(frozen=True, slots=True)
 class Sketch:
-    """What a sample looks like: a first [layout] for it.
+    """A draft [layout] inferred from a client's sample file.
 
-    layout: its settings, without `name`; an empty `required` is still to be filled. remarks: what to look at,
-    by the setting. columns: all that can be read with it. groups: records may be joined to messages with
-    `group_by`. notes: text that is in no column, such as titles. doubts: what the layout cannot read.
+    layout: the settings, without `name`; an empty `required` is still to be filled. remarks: review hints, by
+    setting. columns: all readable fields. groups: records may be joined into messages with `group_by`. notes:
+    text outside any column, such as titles. doubts: content that the layout cannot read.
     """
 
     layout: dict[str, Any]
@@ -49,12 +49,12 @@ class Sketch:
 
 
 Described = Sequence[Mapping[str, str]]
-"""A client's own list of its fields, a row each, by the names of its columns."""
+"""A client's specification of its fields: one row per field, keyed by column name."""
 
 
 @dataclass(frozen=True, slots=True)
 class NativePlaces:
-    """The native places that a layout has: in the whole message, and in the entries of its list `rows`."""
+    """The field names that a layout defines: at message level, and inside the entries of `rows`."""
 
     outside: frozenset[str]
     inside: frozenset[str] = frozenset()
@@ -62,10 +62,10 @@ class NativePlaces:
 
 @dataclass(frozen=True, slots=True)
 class LayoutRow:
-    """model: what [layout] may say. places: the native places of a layout; None where any name may come.
+    """Registry entry of a format whose file structure is configurable. model: the schema of [layout].
 
-    sketch: of a sample, with the client's list of its fields if there is one; None where the bytes are no
-    such file. It raises ValueError where the list contradicts itself.
+    places: lists a layout's fields; None if any name may occur. sketch: infers a layout from a sample and an
+    optional field specification; returns None for another format, raises ValueError if that is inconsistent.
     """
 
     model: type[BaseModel]

@@ -20,11 +20,10 @@ from pydantic import BaseModel, ConfigDict, Field
 
 @dataclass(frozen=True, slots=True)
 class Arrival:
-    """Raw bytes from a client.
+    """Raw bytes that a link has received from a client.
 
-    client: the client's name in the configuration.
-    origin: what the transport calls this delivery; the same again if the transport repeats it
-        (FIX: session and sequence number; folder: file name and digest). Empty where it has no name.
+    client: the client's name in the configuration. origin: the transport's id for these bytes, unchanged if
+    it repeats them (FIX: session and sequence number; folder: file name and digest). Empty if there is none.
     """
 
     client: str
@@ -34,7 +33,7 @@ class Arrival:
 
 @dataclass(frozen=True, slots=True)
 class Delivery:
-    """Bytes for a client.
+    """One outgoing message or file, encoded and addressed to a client.
 
     id: unique per delivery, safe as a file name; the same again if the delivery is repeated.
     kind: what it is, for the transport to sort by: "result", "refusal", "copy".
@@ -54,34 +53,34 @@ Receive = Callable[[Arrival], Awaitable[None]]
 
 
 class Changeable(Protocol):
-    """What serves the clients of one kind of link, whichever they are at the moment.
+    """A link or server whose set of clients can change while it runs.
 
-    To serve others, `prepare`, `release` and `change` are called in this order. To leave all as it is after
-    `prepare`, it is called again, with the clients of now. Those that stay as they are notice nothing.
+    Call `prepare`, `release` and `change` in this order. To abandon a change after `prepare`, call that again
+    with the current clients. Unchanged clients are not disturbed.
     """
 
     async def prepare(self, clients: Mapping[str, Any]) -> Sequence[str]:
-        """Get ready to serve these clients, by their settings, beside those that are served now.
+        """Check the new clients' settings and reserve resources, while serving the current clients.
 
-        Returns what keeps any of them from being served, each with what to do.
+        Returns the problems that would prevent serving any of them, each with its remedy.
         """
         del clients
         return ()
 
     async def release(self, clients: Collection[str]) -> None:
-        """Take nothing more from these clients, which go or begin anew. Returns when nothing is under way."""
+        """Stop receiving from clients that are being removed or restarted, and wait until idle."""
         del clients
 
     async def change(self, clients: Mapping[str, Any]) -> None:
-        """Serve these clients from here on. Those that were released begin anew."""
+        """Switch to this set of clients, restarting any that were released."""
         del clients
 
 
 class Link(Changeable, Protocol):
-    """A transport, made from the settings of the clients that use it."""
+    """A transport, such as FIX, MQTT or folders, that moves bytes to and from its clients."""
 
     async def run(self, receive: Receive) -> None:
-        """Serve until cancelled; survive whatever the transport does meanwhile."""
+        """Pass incoming bytes to `receive` until cancelled, surviving transport failures."""
         ...
 
     async def send(self, delivery: Delivery) -> None:
@@ -91,29 +90,29 @@ class Link(Changeable, Protocol):
 
 @runtime_checkable
 class LotLink(Link, Protocol):
-    """A link that takes many deliveries with one wait for the disk, which is quicker than one by one."""
+    """A link that can send a batch of deliveries with a single disk sync."""
 
     async def send_lot(self, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:
-        """Hand over deliveries to one client, in order. Raises as `send` does, where one is not taken.
+        """Send a batch of deliveries to one client, in order. Raises as `send` does.
 
-        taken: called for each that is. None is taken after one that was not.
+        taken: called for each accepted delivery. None is accepted after one has failed.
         """
         ...
 
 
 @runtime_checkable
 class CollectingLink(Link, Protocol):
-    """A link whose clients may want all answers to one arrival together."""
+    """A link that can hold back the answers to one incoming file and send them together."""
 
     def collects(self, client: str) -> float | None:
-        """How many seconds an answer to this client waits for others at most; None where each goes alone."""
+        """Return the longest time that an answer waits for others; None if each is sent at once."""
         ...
 
 
 class SessionStatus(BaseModel):
-    """A connection to one client. connected: logged on now. The counts are since the node's start.
+    """State and message counts, since the node's start, of one client's session.
 
-    next_sent, next_received: sequence numbers. held_off: an operator has logged it off.
+    connected: logged on now. next_sent, next_received: sequence numbers. held_off: logged off by an operator.
     """
 
     model_config = ConfigDict(frozen=True, extra="ignore")
@@ -132,11 +131,10 @@ class SessionStatus(BaseModel):
 
 
 class RefusedLogon(BaseModel):
-    """A logon that came to nothing. reason: the cause, and what to do; nothing secret.
+    """Record of a rejected logon attempt. reason: cause and remedy, without secrets.
 
-    client: whose session it was for, None where that cannot be told. peer: the other side's address.
-    at: the last time; times: how often in a row. code, parameters: of the reason, if it is in the
-    message catalogue.
+    client: None if unknown. peer: the remote address. at: the latest attempt. times: the number of attempts.
+    code, parameters: of the reason, if it is in the message catalogue.
     """
 
     model_config = ConfigDict(frozen=True, extra="ignore")
@@ -152,46 +150,46 @@ class RefusedLogon(BaseModel):
 
 @runtime_checkable
 class WatchedLink(Link, Protocol):
-    """A link that can tell what keeps its clients from being served."""
+    """A link that reports the faults which keep its clients from being served."""
 
     def faults(self) -> Mapping[str, str]:
-        """What keeps a client out, or will soon, by what it is about; each with what to do."""
+        """Return current and imminent faults, keyed by subject, each with its remedy."""
         ...
 
 
 @runtime_checkable
 class AlertLink(WatchedLink, Protocol):
-    """A link some of whose faults a person should hear of at once."""
+    """A link with urgent faults, which must be reported without waiting for the next regular check."""
 
     def has_news(self) -> bool:
-        """Whether there is such a fault that `faults` has not told yet."""
+        """Return whether there is an urgent fault that `faults` has not returned yet."""
         ...
 
 
 @runtime_checkable
 class SessionLink(WatchedLink, Protocol):
-    """A link whose clients stay connected, so that operators want to see them."""
+    """A link with long-lived client sessions, which operators can inspect and control."""
 
     @property
     def child_pid(self) -> int | None:
-        """The link's own process now; None where it has none."""
+        """The id of the link's child process; None if none is running."""
         ...
 
     def status(self) -> list[SessionStatus]:
-        """All of its sessions."""
+        """Return the status of every session."""
         ...
 
     def refused_logons(self) -> list[RefusedLogon]:
-        """The last ones, the newest first."""
+        """Return the most recent rejected logons, newest first."""
         ...
 
     async def order(self, client: str, word: str, number: int) -> str:
-        """Do with a client's session what an operator says; what became of it. Raises CommandFailedError."""
+        """Run the operator's command `word` on a session; return its result. Raises CommandFailedError."""
         ...
 
 
 class CommandFailedError(Exception):
-    """A session did not do what an operator said; the text says why."""
+    """An operator's command on a client session failed; the message gives the reason."""
 
 
 class ClientAwayError(Exception):
@@ -200,11 +198,10 @@ class ClientAwayError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Oversized:
-    """Something too large, refused unread.
+    """A file or message that a link rejected unread for its size. size, size_max: in bytes.
 
-    origin: the same again where the refusal is asked for again after a crash.
-    size, size_max: in bytes.
-    kept_as: under which name the client finds it; empty where it is not kept.
+    origin: unchanged if the rejection is requested again after a crash. kept_as: the file name under which
+    the client finds it; empty if it is not kept.
     """
 
     client: str
@@ -217,10 +214,10 @@ class Oversized:
 
 @dataclass(frozen=True, slots=True)
 class LargeFile:
-    """A file that is too large to be handed over as bytes.
+    """An open incoming file that is too large to be passed in memory.
 
-    origin, digest: as an arrival's, and SHA-256 of the whole. name: for people.
-    file: open for reading. check: raises OSError where it has changed since it was opened.
+    origin: as in an arrival. digest: SHA-256 of the whole file. name: for display. check: raises OSError if
+    the file has changed since it was opened.
     """
 
     client: str
@@ -232,32 +229,32 @@ class LargeFile:
 
 
 class Refusals(Protocol):
-    """What a link has the node do about what never becomes an arrival. All is durable when it returns."""
+    """Callbacks through which a link hands rejected or very large input to the node. All are durable."""
 
     async def refused_by_engine(self, client: str, raw: bytes, reject: bytes) -> None:
-        """Keep a message that the transport's own engine has refused, with that engine's answer."""
+        """Store a message that the transport's engine rejected, with the engine's reject message."""
         ...
 
     async def refused_unread(self, oversized: Oversized) -> None:
-        """Answer the client in its own format. The same origin again is not answered twice."""
+        """Send a rejection of oversized input in the client's format, once per origin."""
         ...
 
     async def taken_in_sections(self, large: LargeFile) -> bool:
-        """Read a large file a section at a time; False where it must be handed over whole, or refused.
+        """Ingest a large file in sections; return False if it must be passed whole or rejected.
 
-        After a crash the same file is handed over again, and goes on where it was. Raises what `check` does.
+        After a crash the same file is passed again, and reading resumes. Raises what `check` raises.
         """
         ...
 
 
 class LinkSettings(BaseModel):
-    """A link's part of a client's file, the table [link], and what the node must know of it.
+    """Base class for the [link] table of a client's file, and for the traits of that kind of link.
 
-    carries: the formats that it can carry; empty for any.
-    answers: clients hear something over it. Where they do not, the network is that of a shadow.
-    delivers_once: a delivery that is made again under the same id does not reach the client again.
-    waits_for_port: the node serves its other clients while another program has the port of this link.
-    hears_again: a message that is sent again is answered by how it stands; else as a duplicate.
+    - carries: the formats that it can carry; empty for any.
+    - answers: it sends answers to clients; false only in a shadow network.
+    - delivers_once: a delivery repeated under the same id does not reach the client again.
+    - waits_for_port: the node serves its other clients while another program holds this link's port.
+    - hears_again: a resent message is answered with its current status, not as a duplicate.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -272,49 +269,49 @@ class LinkSettings(BaseModel):
 
     @property
     def of_format(self) -> Mapping[str, Any]:
-        """What it settles of the format's own settings, by name: a FIX session has a version of FIX."""
+        """The format settings that the link dictates, such as a FIX session's version."""
         return {}
 
     @property
     def description(self) -> str:
-        """The link in a few words, for an operator."""
+        """A short description of the link for operators."""
         return self.kind
 
     @property
     def caution(self) -> str:
-        """What keeps the client from using it as it is set, and what to do; empty where nothing does."""
+        """A warning, with its remedy, if the client cannot use the link as configured; else empty."""
         return ""
 
     @property
     def names_nothing(self) -> str:
-        """Which names it waits for that no file can have, and what to write; empty where all is well."""
+        """A warning, with its remedy, if a file name pattern can match no file; else empty."""
         return ""
 
     @property
     def exposed(self) -> str:
-        """How strangers could pass for the client, and what to write; empty where they cannot."""
+        """A warning, with its remedy, if strangers could impersonate the client; else empty."""
         return ""
 
     @property
     def files_kept(self) -> tuple[Path, ...]:
-        """Files that count as they were when the client's connection began, such as certificates."""
+        """The files, such as certificates, that are read once when the client's connection starts."""
         return ()
 
     @property
     def folders(self) -> tuple[Path, ...]:
-        """Where it reads and writes files of the client's."""
+        """The folders in which the link reads and writes the client's files."""
         return ()
 
     def takes(self, name: str) -> bool:  # noqa: ARG002 - most links know no names
-        """Whether a file of this name would be taken as the client's."""
+        """Return whether the link would pick up a file of this name."""
         return True
 
     @property
     def joins_answers(self) -> bool:
-        """Whether all answers to one arrival go out together."""
+        """Whether all answers to one incoming file are sent together."""
         return False
 
     @property
     def listens(self) -> tuple[str, int] | None:
-        """Where we wait for the client to connect, host and port; None where we do not."""
+        """The host and port on which the node listens for the client; None if it does not listen."""
         return None

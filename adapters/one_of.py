@@ -1,4 +1,4 @@
-"""A setting that is one of several models."""
+"""A pydantic annotation for a setting that selects one of several models by `kind`."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -8,14 +8,14 @@ from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 
 
 class OneOf:
-    """As an annotation: a setting that is one of several models, by its `kind` or by that word alone."""
+    """Pydantic annotation for a union of models tagged by `kind`; a bare string stands for the kind."""
 
     def __init__(self, models: Mapping[str, type[BaseModel]]) -> None:
         self._models = models
 
     @property
     def models(self) -> Mapping[str, type[BaseModel]]:
-        """The models by their kinds."""
+        """The models of the union, keyed by kind."""
         return self._models
 
     def __get_pydantic_core_schema__(self, _: Any, handler: GetCoreSchemaHandler) -> CoreSchema:

@@ -1,4 +1,4 @@
-"""Ending a child process that outlived the daemon which started it."""
+"""Stops a child process that outlived the daemon which started it."""
 
 import asyncio
 import os
@@ -15,9 +15,9 @@ log = structlog.get_logger(__name__)
 
 
 async def end_orphan(pid_file: Path, argument: str, seconds: float) -> None:
-    """End the process that `pid_file` names if its command line has `argument`; any other is left alone.
+    """Stop the process named in `pid_file`, but only if its command line contains `argument`.
 
-    seconds: how long it may take to end by itself before it is killed.
+    seconds: the grace period between SIGTERM and SIGKILL.
     """
     pid = _pid_in(pid_file)
     if pid is None or not outlives(pid_file, argument):
@@ -31,7 +31,7 @@ async def end_orphan(pid_file: Path, argument: str, seconds: float) -> None:
 
 
 def outlives(pid_file: Path, argument: str) -> bool:
-    """Whether the process that `pid_file` names still runs, with `argument` on its command line."""
+    """Return whether the process in `pid_file` still runs, with `argument` on its command line."""
     pid = _pid_in(pid_file)
     return pid is not None and argument in _command_line(pid)
 

@@ -1,4 +1,4 @@
-"""The logons that came to nothing, for the log and for `yakujo status`: the last few, each with its cause."""
+"""Records recent rejected logons and their causes, for the log and `yakujo status`."""
 
 from datetime import UTC, datetime
 
@@ -14,10 +14,10 @@ log = structlog.get_logger(__name__)
 
 
 class RefusedLogonError(Exception):
-    """A connection is closed, or a request refused, before it is known to be a client's.
+    """A connection or request was rejected before its client was authenticated.
 
-    reason: the cause in one sentence, and what an operator can do; nothing secret, and nothing that a
-    stranger wrote but what has been made fit to be shown. client: whom it is about, where that is known.
+    reason: cause and remedy for an operator, without secrets or unsanitized remote input. client: the client
+    concerned, if known.
     """
 
     def __init__(self, reason: str, client: str | None = None) -> None:
@@ -27,9 +27,9 @@ class RefusedLogonError(Exception):
 
 
 class RefusedLogons:
-    """What was refused since the node's start. Whatever strangers do, it stays small.
+    """A bounded in-memory log of the logons rejected since the node's start.
 
-    event: what the log calls one. who: as what it names whom it is about.
+    event: the log event's name. who: the log key that names the client.
     """
 
     def __init__(self, event: str, who: str = "client") -> None:
@@ -39,9 +39,9 @@ class RefusedLogons:
         self._forgotten = 0
 
     def note(self, peer: str, refused: RefusedLogonError) -> None:
-        """Remember it, and log it: one that repeats itself is logged the 1st, 2nd, 4th, 8th … time.
+        """Record a rejected logon. Repeats are logged only the 1st, 2nd, 4th, 8th … time.
 
-        So are, together, those that come from more addresses than are counted.
+        Once more addresses are seen than can be tracked, they share one such counter.
         """
         about = (peer, refused.client, refused.reason)
         before = self._found.pop(about, None)
@@ -64,7 +64,7 @@ class RefusedLogons:
             log.warning(self._event, **whom, peer=peer, times=times, reason=refused.reason)
 
     def last(self) -> list[RefusedLogon]:
-        """The newest first."""
+        """Return the most recent rejected logons, newest first."""
         return list(reversed(self._found.values()))[:KEPT_MAX]
 
 

@@ -1,4 +1,4 @@
-"""Secrets that the settings name: passphrase, PIN, password, the cluster's secret.
+"""Reads the secrets that settings refer to: passphrases, PINs, passwords, the cluster secret.
 
     passphrase_in(source)     secret_text_in(source)
 
@@ -24,11 +24,11 @@ _BYTES_MAX = 64 * 1024
 
 
 class SecretFileError(YakujoError):
-    """A secret cannot be had; the text says what to do, and never shows it."""
+    """A secret cannot be read. The message gives the remedy and never the secret."""
 
 
 class SecretMissingError(SecretFileError):
-    """No such file or credential, or nothing in it."""
+    """A secret's file or systemd credential is missing or empty."""
 
 
 class SecretExposedError(SecretFileError):
@@ -41,7 +41,7 @@ def is_credential(source: Path | str) -> bool:
 
 
 def passphrase_in(source: Path | str | None) -> bytes | None:
-    """The secret without its line end; None where none is named. Raises SecretFileError."""
+    """Read a secret from a file or credential, without line end; None for None. Raises SecretFileError."""
     if source is None:
         return None
     path = _credential(str(source)) if is_credential(source) else Path(source)
@@ -52,7 +52,7 @@ def passphrase_in(source: Path | str | None) -> bytes | None:
 
 
 def secret_text_in(source: Path | str) -> str:
-    """A secret that is a text, such as a PIN, without its line end. Raises SecretFileError."""
+    """Read a secret, such as a PIN, as UTF-8 text without its line end. Raises SecretFileError."""
     raw = passphrase_in(source)
     assert raw is not None, "only None gives None"
     try:
@@ -62,9 +62,9 @@ def secret_text_in(source: Path | str) -> str:
 
 
 def exposure(path: Path) -> str:
-    """What to do where any user of this machine may read or replace a key; empty where none may.
+    """Return a warning and remedy if all local users can read or replace a key file; else empty.
 
-    A server's key may be another user's, and a group's: programs that renew certificates keep it so.
+    Another owner or group access is allowed: certificate renewal programs store server keys that way.
     """
     try:
         status = path.stat()

@@ -1,4 +1,4 @@
-"""Sections: a file of very many rows is read one after the other, so that memory does not grow with the file.
+"""Splits a very large file into sections that are read one by one, in constant memory.
 
     survey = codec.survey(file)                the whole file looked over, and where it may be cut
     raw = packed(section, file, digest)        what is stored of a section, which can be read alone
@@ -19,10 +19,10 @@ from adapters.format import Decoded, Format
 from canonical.problems import Problem, Rule
 
 SECTION_BYTES: Final = 250_000
-"""How many bytes of a file are read at once; a section ends with the message in which it has so many."""
+"""The target size of a section, which ends with the message that reaches this size."""
 
 ROWS_MAX: Final = 2_000_000
-"""Of a file, unless its layout has a limit of its own."""
+"""The most rows in a file, unless its layout sets its own limit."""
 
 NO_SECTION: Final = Problem(field="file", rule=Rule.STRUCTURE, text="This is no section of a file.")
 """The rejection of bytes that begin like a stored section, and that no survey can have made."""
@@ -32,10 +32,10 @@ _MARK: Final = b"\0yakujo section\n"
 
 
 class Section(BaseModel):
-    """Where a section stands in its file. file: the digest of the whole.
+    """The position of one independently readable section in a large file. file: the file's digest.
 
-    start, end: its bytes. line: how many lines stand above it. first: the number of its first message in the
-    file, from 0. rows, rows_before: of the file. known: what its format must know of the rest of the file.
+    start, end: byte offsets. line: lines before it. first: index of its first message in the file, from 0.
+    rows, rows_before: rows in and before it. known: context that its format needs from the rest of the file.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", strict=True)
@@ -56,10 +56,9 @@ Place: TypeAlias = tuple[int, int]
 
 @dataclass(frozen=True, slots=True)
 class Survey:
-    """What a look over a whole file found.
+    """The result of scanning a large file for section boundaries.
 
-    sections: where it can be cut; none where it cannot, and must be read whole.
-    problems: why nothing of it can be used, however it is read.
+    sections: empty if the file must be read whole. problems: errors that reject the whole file.
     """
 
     rows: int = 0
@@ -72,37 +71,37 @@ class SectionedFormat(Format, Protocol):
     """A format that can read a file a section at a time."""
 
     def survey(self, file: BinaryIO) -> Survey:
-        """Look over a whole file, in little memory. Raises only what reading the file does."""
+        """Scan a whole file for section boundaries, in little memory. Raises only I/O errors."""
         ...
 
     def decode_section(self, section: Section, raw: bytes) -> tuple[Decoded, ...]:
-        """The messages of a section, as `decode` gives them for the whole file."""
+        """Decode the messages of one section, exactly as `decode` would within the whole file."""
         ...
 
 
 class Keys:
-    """Of each message of a file a number that hardly any other has, in 8 bytes."""
+    """The 8-byte hashes of a file's message keys, to detect a message whose rows are not adjacent."""
 
     def __init__(self) -> None:
         self._seen = [array("q") for _ in range(_BUCKETS)]
 
     def add(self, key: tuple[object, ...]) -> None:
-        """A message that is known by `key` begins."""
+        """Record that the rows of the message identified by `key` begin."""
         number = hash(key)
         self._seen[number % _BUCKETS].append(number)
 
     def are_different(self) -> bool:
-        """Whether no message has begun twice: its rows stand together."""
+        """Return whether no key was added twice, which means that each message's rows are adjacent."""
         return all(len(set(bucket)) == len(bucket) for bucket in self._seen)
 
 
 def cut(
     rows: Iterable[tuple[bool, Place]], end: Callable[[], int], known: dict[str, Any]
 ) -> tuple[Section, ...]:
-    """The sections of a file; none without rows.
+    """Split a file's rows into sections at message boundaries; no rows give no sections.
 
-    rows: for each whether a message begins with it, and its place. end: how many bytes there are up to the
-    end of the last row. known: see Section.
+    rows: for each row, whether it begins a message, and its position. end: returns the byte offset after the
+    last row. known: see Section.
     """
     found: list[Section] = []
     begun: tuple[Place, int, int] | None = None  # where the open section began: its place, message and row
@@ -136,16 +135,16 @@ def cut(
 
 
 def packed(section: Section, file: BinaryIO, digest: str) -> bytes:
-    """What is stored of a section. digest: of the whole file."""
+    """Serialize a file section for storage: a header, then its bytes. digest: of the whole file."""
     file.seek(section.start)
     raw = file.read(section.end - section.start)
     return _MARK + section.model_copy(update={"file": digest}).model_dump_json().encode() + b"\n" + raw
 
 
 def opened(raw: bytes) -> tuple[Section | None, bytes]:
-    """A section and its bytes; none where `raw` is something else.
+    """Split a stored section into its header and its bytes; return (None, raw) for other data.
 
-    A client that sends such bytes itself says no more than with the file that they would be a section of.
+    A client that forges such bytes gains nothing over sending the corresponding file.
     """
     if not raw.startswith(_MARK):
         return None, raw

@@ -1,4 +1,4 @@
-"""Texts in settings that have a form: what is wrong with one is told by an example.
+"""Validators for text settings, whose error messages show a correct example.
 
 Topic = Annotated[str, like(r"[^+#]+", "write a topic without + and #, such as yakujo/in")]
 """
@@ -10,7 +10,7 @@ from pydantic import AfterValidator
 
 
 def like(pattern: str, remedy: str) -> AfterValidator:
-    """A text that the whole pattern fits; `remedy` says what to write."""
+    """Build a pydantic validator that requires a full match of `pattern`, or fails with `remedy`."""
 
     def checked(text: str) -> str:
         if not re.fullmatch(pattern, text):
@@ -24,11 +24,11 @@ HOST = like(
     r"[^\s/:@]*|\[?[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*:[^\s/@]*",
     "write a name or an address alone, such as broker.example: the port is a setting of its own",
 )
-"""Where something listens: a name, or an address of either version of IP."""
+"""Validator of a host name, or an IPv4 or IPv6 address, without a port."""
 
 
 def is_loopback(host: str) -> bool:
-    """Whether only programs on this machine reach what listens there."""
+    """Return whether `host` is localhost or a loopback address."""
     try:
         return ip_address(host).is_loopback
     except ValueError:

@@ -1,4 +1,4 @@
-"""Folders that are shipped with the package."""
+"""Locates the data folders that are shipped with the package."""
 
 import sysconfig
 from functools import cache
@@ -9,6 +9,6 @@ _CHECKOUT = Path(__file__).resolve().parents[1]
 
 @cache
 def shared_folder(name: str) -> Path:
-    """The folder `name` ("mappings", "conf") as it is shipped: in the environment, or in a checkout."""
+    """Return the path of a shipped data folder ("mappings", "conf"), installed or in a checkout."""
     installed = Path(sysconfig.get_path("data")) / "share" / "yakujo" / name
     return installed if installed.is_dir() else _CHECKOUT / name

@@ -1,4 +1,4 @@
-"""TOML as people save it: with a byte-order mark, or in UTF-16 or a Japanese character set."""
+"""Parses hand-edited TOML, also with a byte order mark, in UTF-16 or in a Japanese character set."""
 
 import re
 import tomllib
@@ -26,7 +26,7 @@ _QUOTES = dict.fromkeys("“”„‟＂", '"') | dict.fromkeys("‘’‚‛＇
 
 
 def toml_of(raw: bytes, parse_float: Callable[[str], Any] = float) -> dict[str, Any]:
-    """What a TOML file says. Raises ValueError, which names the place, and what to write there instead."""
+    """Parse a TOML file's bytes. Raises ValueError with the position and a suggested correction."""
     text = text_of(raw).replace("\r\n", "\n").removesuffix("\n") + "\n"  # a fault at the end has a line too
     try:
         table = tomllib.loads(text, parse_float=parse_float)

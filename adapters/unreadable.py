@@ -1,7 +1,6 @@
-"""What to do about a file that cannot be read or written.
+"""Error messages, with remedies, for files that cannot be read or written.
 
-except OSError as error:
-raise SomeError(unreadable(path, error)) from error
+except OSError as error: raise SomeError(unreadable(path, error)) from error
 """
 
 import errno
@@ -11,12 +10,12 @@ from pwd import getpwuid
 
 
 def unreadable(path: Path, error: OSError) -> str:
-    """That `path` cannot be read, why, and what to do."""
+    """Format the error message for an unreadable file, with the cause and a remedy."""
     return f"{path} cannot be read: {error.strerror or type(error).__name__}. {_remedy(path, error.errno)}"
 
 
 def unusable(error: OSError) -> str:
-    """What went wrong with the file or folder that an error names, and what to do."""
+    """Format an OSError for operators: the file or folder, the cause and a remedy."""
     if error.errno is None:
         return str(error)
     if error.filename is None:
@@ -28,7 +27,7 @@ def unusable(error: OSError) -> str:
 
 
 def owner_of(path: Path) -> str:
-    """The name of the user to whom a file or folder belongs; the number where he has none here."""
+    """Return the user name of a file's owner, or "#UID" if the user has no name here."""
     uid = path.stat().st_uid
     try:
         return getpwuid(uid).pw_name
@@ -37,14 +36,14 @@ def owner_of(path: Path) -> str:
 
 
 def unwritable(folder: Path) -> str:
-    """Why nothing can be written to a folder where this user may not, and what to do."""
+    """Return why a folder is not writable (read-only disk or permissions), with a remedy."""
     if os.statvfs(folder).f_flag & os.ST_RDONLY:  # as Linux leaves it after an error of the disk
         return "lies on a disk that is mounted for reading alone: check it, and mount it for writing"
     return "cannot be written by this user: change its owner or mode"
 
 
 def another_owner(path: Path) -> str:
-    """What to say of a secret that another user could change, who may be the right one."""
+    """Format the error message for a secret file that belongs to another user."""
     owner = owner_of(path)
     right = f"If the node runs as {owner}, write `sudo -u {owner}` in front of the command"
     return f"{path} belongs to the user {owner}. {right}; else chown it to the user of the node"

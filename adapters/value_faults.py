@@ -1,4 +1,4 @@
-"""What is wrong with a value that is not of its kind, in words that need no knowledge of the program."""
+"""Turns pydantic validation errors into plain sentences for clients."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -43,7 +43,7 @@ _SENTENCES = {
 
 
 def sentence_of(fault: Mapping[str, Any]) -> str:
-    """What is wrong and what to do. fault: as pydantic lists it."""
+    """Format one entry of pydantic's `errors()` as a plain statement of the problem and remedy."""
     kind, context = fault["type"], fault.get("ctx", {})
     pattern = context.get("pattern", "")
     if _DECIMAL in pattern:

@@ -22,7 +22,7 @@ _SECONDS = bytes((*range(0x40, 0x7F), *range(0x80, 0xFD)))
 
 
 def decode(data: Buffer, _: str = "strict", /) -> tuple[str, int]:
-    """The text of `data`. Raises UnicodeDecodeError."""
+    """Decode Windows ISO-2022-JP; return the text and the bytes consumed. Raises UnicodeDecodeError."""
     found = bytes(data)
     start, *parts = _SWITCH.split(found)
     text = start.decode("ascii")
@@ -41,7 +41,7 @@ def decode(data: Buffer, _: str = "strict", /) -> tuple[str, int]:
 
 
 def encode(text: str, _: str = "strict", /) -> tuple[bytes, int]:
-    """The bytes of `text`. Raises UnicodeEncodeError."""
+    """Encode as Windows ISO-2022-JP; return the bytes and characters consumed. Raises UnicodeEncodeError."""
     written, current = b"", _ASCII
     for sign in text:
         mode, code = _code_of(sign)

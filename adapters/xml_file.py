@@ -1,4 +1,4 @@
-"""A client's XML file as elements: safe, within limits, in whatever characters it was saved."""
+"""Parses a client's XML file safely, within size limits, in any supported character set."""
 
 import re
 
@@ -23,9 +23,9 @@ _BAD_CHARACTERS = {etree.ErrorTypes.ERR_INVALID_CHAR, etree.ErrorTypes.ERR_INVAL
 
 
 def parsed(raw: bytes, bytes_max: int = BYTES_MAX, *, verbatim: bool = False) -> etree._Element | Problem:
-    """The root of the XML in `raw`, or why there is none. Never reaches the network or another file.
+    """Parse XML and return its root, or the Problem that rejects it. Loads no external resource.
 
-    verbatim: with the white space and comments between elements, which signatures cover.
+    verbatim: keep the white space and comments between elements, which signatures cover.
     """
     if len(raw) > bytes_max:
         return _refusal(Rule.TOO_LARGE, f"{len(raw)} bytes: send at most {bytes_max} in one file")

@@ -28,10 +28,10 @@ AWAY = (HTTPStatus.BAD_GATEWAY, HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.GATEW
 
 
 class RejectedError(Exception):
-    """The node has rejected a request. The text says what to do.
+    """The node rejected a request. The text says what to do.
 
-    status: of HTTP. problems: all that is wrong, each with its place (`field`). retry_after: after so many
-    seconds the same request can succeed; None if it has to be corrected first.
+    status: the HTTP status. problems: all errors, each with its `field`. retry_after: seconds after which the
+    same request can succeed; None if it must be corrected first.
     """
 
     def __init__(self, status: int, details: Mapping[str, Any], retry_after: float | None) -> None:
@@ -43,10 +43,10 @@ class RejectedError(Exception):
 
 
 class Caller:
-    """Calls one node.
+    """An HTTP client for one node.
 
-    url: its address, such as https://node.example:8443. tls: for an authority of your own. patience_seconds:
-    how long `take_answers` and `follow_events` go on trying while the node cannot be reached.
+    url: its address, such as https://node.example:8443. tls: for a private certificate authority.
+    patience_seconds: how long `take_answers` and `follow_events` retry while the node is unreachable.
     """
 
     def __init__(
@@ -100,14 +100,14 @@ class Caller:
             raise _rejected(reply)
 
     def _connection(self) -> HTTPConnection:
-        """A new one: so several threads can use one client. A long poll lasts up to 60 seconds."""
+        """Open a new connection, so that threads can share a client. A long poll lasts up to 60 seconds."""
         host, port = self._url.hostname or "", self._url.port
         if self._url.scheme == "https":
             return HTTPSConnection(host, port, timeout=90.0, context=self._tls)
         return HTTPConnection(host, port, timeout=90.0)
 
     def _events(self, path: str, last_event_id: str | None) -> Iterator[Any]:
-        """Events for as long as they are asked for. After a break it goes on behind the last one."""
+        """Yield events indefinitely, resuming after the last one if the connection breaks."""
         heard = time.monotonic()
         while True:
             try:
@@ -125,9 +125,9 @@ class Caller:
                 time.sleep(AGAIN_SECONDS)
 
     def _wait_after(self, error: Exception, heard: float) -> None:
-        """Wait until it makes sense to try again. Raises the error if it does not.
+        """Wait before a retry, or raise the error if retrying is pointless.
 
-        heard: when the node was last heard.
+        heard: when the node last responded.
         """
         pause = error.retry_after if isinstance(error, RejectedError) else AGAIN_SECONDS
         if pause is None or time.monotonic() + pause > heard + self._patience_seconds:
@@ -276,7 +276,7 @@ Way = Literal["central_matching", "affirmation", "local_matching"]
 
 
 class ActTaken(TypedDict):
-    """It is stored and goes to the ledger, once, however often you send it. trade: its id.
+    """The action is stored and goes to the ledger once, however often you send it. trade: its id.
 
     waits: a colleague has to approve it on the page first.
     """
@@ -286,7 +286,7 @@ class ActTaken(TypedDict):
 
 
 class ActWanted(TypedDict):
-    """What is to be done: an act by its name, or own figures that are to be others, with what was seen."""
+    """An action to take: its name in `act`, or corrected `figures` together with `seen`."""
 
     act: NotRequired[str]
     seen: NotRequired[int | None]
@@ -527,10 +527,10 @@ class CapacityShare(TypedDict):
 
 
 class Card(TypedDict):
-    """How an institution and one counterparty work together.
+    """An institution's scorecard for one counterparty.
 
-    response, own_response: from the other side's first message to the counterparty's, or the institution's,
-    where that came second.
+    response: the time from the institution's first message to the counterparty's, where that came second.
+    own_response: the reverse.
     """
 
     counterparty: str
@@ -548,7 +548,7 @@ class Card(TypedDict):
 
 
 class CardField(TypedDict):
-    """Mismatches of one field with a counterparty, and whose message ended them."""
+    """The mismatches of one field with a counterparty, by which side's message resolved them."""
 
     place: str
     field: str
@@ -558,7 +558,7 @@ class CardField(TypedDict):
 
 
 class CauseFigures(TypedDict):
-    """Trades of a relationship that differed for a cause. kind, parts_at: of a diagnosis, empty without."""
+    """The number of a relationship's trades with one mismatch cause. kind, parts_at: empty if undiagnosed."""
 
     broker: str
     investor: str
@@ -657,7 +657,7 @@ class ConsumptionTax(TypedDict):
 
 
 class DayFigures(TypedDict):
-    """Of one trade date; None for messages that were refused and name none."""
+    """The statistics of one trade date; the date is None for rejected messages that name none."""
 
     trade_date: NotRequired[str]
     figures: Figures
@@ -736,10 +736,10 @@ class FeeRule(TypedDict):
 
 
 class FieldFigures(TypedDict):
-    """Mismatches of one field in one relationship. place: block or fund.
+    """The mismatches of one field in one relationship. place: block or fund.
 
-    ended_by_broker, ended_by_investor: by whose message the two came to agree; dissolved: the pair was parted
-    or taken back; open: they still part. These four add up to `mismatches`.
+    ended_by_broker, ended_by_investor: resolved by that side's message. dissolved: the trade was unpaired or
+    cancelled. open: unresolved. These four add up to `mismatches`.
     """
 
     broker: str
@@ -754,15 +754,14 @@ class FieldFigures(TypedDict):
 
 
 class Figures(TypedDict):
-    """Of some trades. Each stands in one of the ten ways that come first, or is `unknown`: `trades` in all.
+    """Confirmation statistics for a set of trades. The ten counts after `trades`, plus `unknown`, sum to it.
 
-    unknown: this node cannot tell how they stand, because they rest on a destroyed day.
-    disputed: the sides' nodes came to unlike results. not_final: of the others, those of which both sides'
-    nodes have not attested the last result yet. change_waiting: of those agreed, how many wait for a word on
-    a change. funds, funds_matched: that the contract compares. on_time, late: of those agreed. on_time_share:
-    of all that were not taken back. to_match: from the second side's first message to match agreed.
-    mismatches: fields of a block or a fund. amended_before, amended_after: replacements, before and after
-    match; cancellations: messages. messages_refused: whole submissions.
+    unknown: trades that depend on a destroyed day. disputed: the sides' nodes reached different results.
+    not_final: other trades whose last result is not yet attested by both. change_waiting: agreed trades with
+    a pending change request. funds, funds_matched: compared funds. on_time, late: of the agreed trades.
+    on_time_share: of all trades not cancelled. to_match: from the second side's first message to match
+    agreed. mismatches: block or fund fields. amended_before_match, amended_after_match: replacements.
+    cancellations: messages. messages_refused: whole submissions rejected.
     """
 
     trades: int
@@ -798,12 +797,12 @@ class Figures(TypedDict):
 
 
 class FiguresReport(TypedDict):
-    """Everything, and what it takes to come to the same.
+    """The complete statistics report, with the parameters needed to reproduce it.
 
-    network_id, root: hexadecimal; root: of the tree over the entries up to `position`, which is -1 before
-    the first. time: ledger time there. contracts: ids of the contracts whose word is counted. by: until when
-    a match is on time, by the clock of its market, or of time_zone where it has none. institution: whose
-    relationships alone; None for all that this node reads. verification: None where none was asked for.
+    network_id, root: hexadecimal. root: the Merkle root of the entries up to `position`, which is -1 for an
+    empty ledger. time: ledger time there. contracts: the matching versions counted. by: the cut-off for an
+    on-time match, in the market's time zone, or else in time_zone. institution: only its relationships; None
+    for all that this node reads. verification: None unless requested.
     """
 
     network: str
@@ -906,9 +905,9 @@ class FundShown(TypedDict):
 
 
 class Health(TypedDict):
-    """The node is up.
+    """The node's health status.
 
-    reading: after a start, how far it has read the ledger: it takes submissions after that.
+    reading: the progress of replaying the ledger after a start. Submissions are accepted once it is done.
     """
 
     status: Literal["up"]
@@ -993,7 +992,7 @@ class Money(TypedDict):
 
 
 class OfferedAct(TypedDict):
-    """One act. name: send it to do this. block, funds: the figures that hold then; none where it has none."""
+    """An available action. name: send it to take the action. block, funds: the resulting figures."""
 
     name: str
     act: Act
@@ -1002,15 +1001,14 @@ class OfferedAct(TypedDict):
 
 
 class OpenCause(TypedDict):
-    """Open trades with one counterparty that have one cause. Each trade stands under its first cause alone.
+    """A break: open trades with one counterparty and one cause. A trade appears only under its first cause.
 
-    key: stays as long as the cause does. acts, whose: who must act, and by name, such as "the trust bank".
-    one_sided: only the other side has spoken of these trades. count: of trades; each side's report of one,
-    where a single thing keeps the two apart, counts as one trade. title: what differs, and why.
-    text: what it comes to. step: what the reader does next; None where it can only wait.
-    amount, currency: the sum of the differences in money, if it is money.
-    rows: the first of them, the oldest first; more: how many are left out.
-    habit: a way of calculating that a change of the two sides' rules would make harmless.
+    key: stable while the break lasts. acts, whose: who must act, and its name, such as "the trust bank".
+    one_sided: only the counterparty has sent these trades. count: of trades; a near match counts once. title:
+    what differs, and why. text: the extent. step: what the viewer should do; None if it can only wait.
+    amount, currency: the sum of the differences, if they are money. rows: the first rows, oldest first. more:
+    the number left out. habit: a recurring rounding difference that a change of the two sides' rules would
+    end.
     """
 
     key: str
@@ -1031,12 +1029,12 @@ class OpenCause(TypedDict):
 
 
 class OpenRow(TypedDict):
-    """One difference of an open trade, or the trade itself where nothing is to be compared.
+    """One mismatch of an open trade, or the trade itself if there is nothing to compare.
 
-    trade: its id. security: code and, where the network knows it, name. account: the fund that differs; None
-    for the block. field: the canonical name of what differs. yours, theirs: both figures of it. reference: of
-    the reader's message, or of the other side's while the reader has sent none.
-    since: when it was first spoken of.
+    trade: its id. security: the code and, if the network knows it, the name. account: the mismatched fund;
+    None for the block. field: the canonical field name. yours, theirs: both sides' values. reference: of the
+    viewer's message, or the counterparty's if the viewer has sent none. since: the time of the trade's first
+    message.
     """
 
     trade: str
@@ -1060,7 +1058,7 @@ class OwnFigure(TypedDict):
 
 
 class PairFigures(TypedDict):
-    """Of one relationship. broker, investor: LEIs."""
+    """The statistics of one broker-investor relationship. broker, investor: LEIs."""
 
     broker: str
     investor: str
@@ -1164,7 +1162,7 @@ class Reminder(TypedDict):
 
 
 class RuleFigures(TypedDict):
-    """Messages that were refused for breaking a rule. author: whose; None where the sender was no side."""
+    """The number of messages rejected for breaking a rule. author: None if the sender was neither side."""
 
     broker: str
     investor: str
@@ -1586,9 +1584,9 @@ class Source(TypedDict):
 
 
 class Span(TypedDict):
-    """How long something took, in seconds of ledger time; None where it never happened.
+    """A summary of durations, in seconds of ledger time; None if there were none.
 
-    median, p95: the smallest that half, or 95 of a hundred, do not exceed.
+    median, p95: the smallest duration that 50% or 95% do not exceed.
     """
 
     count: int
@@ -1633,13 +1631,13 @@ class SubmissionShown(TypedDict):
 
 
 class Submitted(TypedDict):
-    """What a client says at once. All of its messages hold, or none."""
+    """The messages that a client submits together. All of them are accepted, or none."""
 
     messages: list[SentMessage]
 
 
 class Taken(TypedDict):
-    """A submission that is stored. id: SHA-256 of its bytes. The answers name the submission by it."""
+    """The receipt for a stored submission. id: the SHA-256 of its bytes, by which answers refer to it."""
 
     id: str
 
@@ -1686,22 +1684,20 @@ class Terms(TypedDict):
 
 
 class Today(TypedDict):
-    """How an institution's trades of a trade date stand.
+    """A summary of an institution's trades and breaks on one trade date.
 
-    at: as of when. deadline: the next one of the day; None where none is left, or none agreed on.
-    trades: all but the cancelled ones = agreed + open + unknown. unknown: those that rest on a destroyed day.
-    open = needs_you + waits. Two trades that a single thing keeps apart count as one, as in each cause.
-    one_sided: how many of needs_you only the other side has spoken of. causes: the most urgent first: what
-    needs the reader, then what only the other side has spoken of, then what waits.
-    earlier: how many trades of earlier trade dates are open.
-    complete_from: the first trade date of which all trades are known; None where that is all of them.
-    settlement: why agreed trades would not settle, of this day and of earlier ones that settle later or
-    should have in the last ten days; which cancelled ones still can; and what custodians have answered that
-    belongs to nothing, without rows. None of the numbers counts them.
-    rejected: the institution's own messages of the day that were rejected and not sent again, and are about
-    no open trade; without rows, and in none of the numbers.
-    delayed: answers, instructions and matching that an error has set aside at the service provider, of any
-    day; in none of the numbers.
+    at: the time of the summary. deadline: the day's next one; None if none is left or agreed. trades: agreed
+    + open + unknown, without cancelled ones. unknown: trades that depend on a destroyed day. open: needs_you
+    + waits; a near match counts once. one_sided: the part of needs_you that only the counterparty has sent.
+    causes: the breaks, most urgent first: those that need the viewer, then one-sided ones, then those that
+    wait. earlier: the number of open trades of earlier dates. complete_from: the first trade date that is
+    fully indexed; None if all are.
+
+    No count includes the following. settlement: agreed trades that would fail, of this day and of earlier
+    ones due later or in the last ten days; cancelled trades that can still settle; and, without rows,
+    custodian answers that match no instruction. rejected: the institution's messages of the day that were
+    rejected, not resent and about no open trade; without rows. delayed: answers, instructions and matching of
+    any day that an error has put on hold at the service provider.
     """
 
     institution: str
@@ -1726,7 +1722,7 @@ class Today(TypedDict):
 
 
 class ToldAnswer(TypedDict):
-    """One answer or copy. id: the same each time it is sent. content: an answer; for a copy, the message."""
+    """One answer or copy delivered to you. id: stable across redelivery. content: answer or message."""
 
     id: str
     kind: Literal["result", "refusal", "copy"]
@@ -1776,10 +1772,10 @@ class Totals(TypedDict):
 
 
 class TradeActs(TypedDict):
-    """What you can do about a trade now.
+    """The actions that you can take on a trade now.
 
-    seen: send it with corrected figures: it says as of when you know the trade. under_way: an act is on its
-    way to the ledger, and the next one has to wait for it.
+    seen: the ledger position of this state; send it with corrected figures. under_way: an action is pending,
+    and the next one has to wait for it.
     """
 
     trade: str
@@ -1790,7 +1786,7 @@ class TradeActs(TypedDict):
 
 
 class TradeNote(TypedDict):
-    """What somebody has said. institution: the LEI of the side."""
+    """A note on a trade. institution: the LEI of the author's side."""
 
     id: str
     saying: Saying
@@ -1801,10 +1797,10 @@ class TradeNote(TypedDict):
 
 
 class TradeNotes(TypedDict):
-    """What both sides have said of a trade, in order.
+    """Both sides' notes on a trade, in order.
 
-    trade: its id. in_hand: by what somebody has the trade in hand. unanswered: the last reminder, as long as
-    its other side has said nothing.
+    trade: its id. in_hand: the note that assigned the trade. unanswered: the last reminder, until the
+    counterparty responds.
     """
 
     trade: str
@@ -1865,10 +1861,10 @@ class TrustBankAffirmation(TypedDict):
 
 
 class Verification(TypedDict):
-    """What a replay of the contract from the archive comes to.
+    """The result of checking statistics against a replay of the archive.
 
-    same: the stored outcomes, and so the figures, are what the ledger gives. differing: the figures that are
-    not. findings: what else is not as it must be, found: how many; not_checked: sentences.
+    same: the stored outcomes, and so the figures, equal the replay's. differing: the figures that do not.
+    findings: other audit findings. found: their number. not_checked: what could not be replayed.
     """
 
     same: bool
@@ -1889,17 +1885,17 @@ class Waiting(TypedDict):
 
 
 class Words(TypedDict):
-    """One thing in English and in Japanese, each written by itself. It is text, never markup."""
+    """A text in English and in Japanese. Both are plain text, never markup."""
 
     en: str
     ja: str
 
 
 class WrittenNote(TypedDict):
-    """What somebody says of a trade, to both sides.
+    """A note to write on a trade, for both sides to read.
 
-    saying: a note; taken or handed_back, by which people know who has the trade in hand; a reminder to the
-    other side. person: who says it, by full name.
+    saying: note; taken or handed_back, to assign or release the trade; or a reminder to the counterparty.
+    person: the author's full name.
     """
 
     saying: NotRequired[Saying]
@@ -1966,9 +1962,9 @@ class TradeSettlement(TypedDict):
 
 
 class FiguresFundFigures(TypedDict):
-    """Of one fund of an investor: in how many trades it was agreed, and how; in how many it is still open.
+    """The statistics of one investor's fund: its trades by how they were agreed, and those still open.
 
-    mismatches: fields in which the two sides' words on it parted.
+    mismatches: the number of its fields on which the two sides differed.
     """
 
     investor: str

@@ -1,6 +1,6 @@
-"""How programs call the API: what is the same for all operations in the Python client.
+"""The HTTP transport that all operations of the Python client share.
 
-scripts/python_client.py puts this file into the client, so it uses the standard library alone.
+scripts/python_client.py copies this file into the client, so it may use only the standard library.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ AWAY = (HTTPStatus.BAD_GATEWAY, HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.GATEW
 
 
 class RejectedError(Exception):
-    """The node has rejected a request. The text says what to do.
+    """The node rejected a request. The text says what to do.
 
-    status: of HTTP. problems: all that is wrong, each with its place (`field`). retry_after: after so many
-    seconds the same request can succeed; None if it has to be corrected first.
+    status: the HTTP status. problems: all errors, each with its `field`. retry_after: seconds after which the
+    same request can succeed; None if it must be corrected first.
     """
 
     def __init__(self, status: int, details: Mapping[str, Any], retry_after: float | None) -> None:
@@ -37,10 +37,10 @@ class RejectedError(Exception):
 
 
 class Caller:
-    """Calls one node.
+    """An HTTP client for one node.
 
-    url: its address, such as https://node.example:8443. tls: for an authority of your own. patience_seconds:
-    how long `take_answers` and `follow_events` go on trying while the node cannot be reached.
+    url: its address, such as https://node.example:8443. tls: for a private certificate authority.
+    patience_seconds: how long `take_answers` and `follow_events` retry while the node is unreachable.
     """
 
     def __init__(
@@ -94,14 +94,14 @@ class Caller:
             raise _rejected(reply)
 
     def _connection(self) -> HTTPConnection:
-        """A new one: so several threads can use one client. A long poll lasts up to 60 seconds."""
+        """Open a new connection, so that threads can share a client. A long poll lasts up to 60 seconds."""
         host, port = self._url.hostname or "", self._url.port
         if self._url.scheme == "https":
             return HTTPSConnection(host, port, timeout=90.0, context=self._tls)
         return HTTPConnection(host, port, timeout=90.0)
 
     def _events(self, path: str, last_event_id: str | None) -> Iterator[Any]:
-        """Events for as long as they are asked for. After a break it goes on behind the last one."""
+        """Yield events indefinitely, resuming after the last one if the connection breaks."""
         heard = time.monotonic()
         while True:
             try:
@@ -119,9 +119,9 @@ class Caller:
                 time.sleep(AGAIN_SECONDS)
 
     def _wait_after(self, error: Exception, heard: float) -> None:
-        """Wait until it makes sense to try again. Raises the error if it does not.
+        """Wait before a retry, or raise the error if retrying is pointless.
 
-        heard: when the node was last heard.
+        heard: when the node last responded.
         """
         pause = error.retry_after if isinstance(error, RejectedError) else AGAIN_SECONDS
         if pause is None or time.monotonic() + pause > heard + self._patience_seconds:

@@ -1,6 +1,6 @@
 """Write docs/operators/commands.md from the commands' own help.
 
-What several commands take alike is said once, at the top; each command lists the rest.
+Options that many commands share are explained once at the top; each command lists the rest.
 """
 
 import os
@@ -52,18 +52,18 @@ class Parameter:
 
     @property
     def usage(self) -> str:
-        """As it is typed, in brackets where it may be left out."""
+        """The parameter as typed, in brackets if it is optional."""
         return self.shown if self.is_required else f"[{self.shown}]"
 
     @property
     def line(self) -> str:
-        """With what it says."""
+        """The parameter's Markdown list item, with its help text."""
         return f"- `{self.shown}`: {self.text}"
 
 
 @dataclass(frozen=True)
 class Command:
-    """One command. names: all that it can be typed as, the page's own first. subject: its heading."""
+    """A documented command. names: its aliases, the main one first. subject: its section heading."""
 
     names: tuple[str, ...]
     subject: str
@@ -72,12 +72,12 @@ class Command:
 
     @property
     def link(self) -> str:
-        """To its place on the page."""
+        """A Markdown link to the command's section."""
         return f"[{self.names[0]}](#yakujo-{self.names[0].replace(' ', '-')})"
 
 
 def page() -> str:
-    """The page as it should be."""
+    """Render the command reference as Markdown."""
     found = list(_commands())
     counted = Counter(one for command in found for one in command.parameters)
     shared = [one for one, count in counted.items() if count >= SHARED_BY]
@@ -111,7 +111,7 @@ def _commands() -> Iterator[Command]:
 
 
 def _typed(app: Typer, group: str = "") -> Iterator[tuple[str, Any]]:
-    """What to type after `yakujo`, for every command; those of a group under its name."""
+    """Yield every command with its full name, including its group's."""
     for command in app.registered_commands:
         assert command.callback is not None
         yield group + (command.name or command.callback.__name__.replace("_", "-")), command

@@ -1,4 +1,4 @@
-"""Play the conversations on the integrators' pages, and write them down there as they went over the wire."""
+"""Run the conversations on the integrators' pages, and write the actual messages into the pages."""
 
 import asyncio
 import sys

@@ -1,4 +1,4 @@
-"""Write docs/read-a-difference.md: what the words mean by which answers explain a difference."""
+"""Write docs/read-a-difference.md, which explains the phrases that answers use for a mismatch."""
 
 import sys
 import tomllib
@@ -278,7 +278,7 @@ PHRASES: dict[str, tuple[str, Examples]] = {
 
 
 def page() -> str:
-    """The page as it should be."""
+    """Render docs/read-a-difference.md as Markdown."""
     [worked, *_] = _causes("worked_trade")
     statuses = "\n".join(_row(f"`{status}`", _WORDS[status], *ACTS[status]) for status in AnswerStatus)
     sentences = "\n".join(
@@ -308,7 +308,7 @@ def _tables() -> Iterator[str]:
 
 
 def phrases(field: str, choice: Choice) -> tuple[str, str]:
-    """What answers say of a side that computes a field in this way, in English and in Japanese."""
+    """Return the English and Japanese phrases for a side that computes a field by this convention."""
     cause = Cause(
         kind=Kind.EXPLAINED,
         field=field,
@@ -326,7 +326,7 @@ def _row(*cells: str) -> str:
 
 
 def _words_of_answers() -> dict[str, str]:
-    """How the shipped mapping for CSV files writes each answer."""
+    """Return the word that the shipped CSV mapping writes for each answer status."""
     mapping = tomllib.loads((ROOT / "mappings" / "delimited" / "result.toml").read_text(encoding="utf-8"))
     written: dict[str, str] = next(rule for rule in mapping["field"] if rule["at"] == "結果")["written_as"]
     return written

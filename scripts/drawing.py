@@ -1,4 +1,4 @@
-"""Boxes, lines and words as SVG. A drawing has a ground of its own, so that it reads well on any page."""
+"""Draw boxes, lines and text as SVG, on an opaque background that is legible on any page."""
 
 from html import escape
 
@@ -31,7 +31,7 @@ text { font: 14px sans-serif; fill: #1f2a37 }
 
 
 class Drawing:
-    """What has been drawn. Places count from the upper left corner."""
+    """An SVG drawing under construction. Coordinates start at the upper left corner."""
 
     def __init__(self, width: int, height: int, title: str) -> None:
         self._head = (
@@ -43,13 +43,13 @@ class Drawing:
         self._parts = [f'<rect class="ground" x="1" y="1" width="{width - 2}" height="{height - 2}" rx="8"/>']
 
     def text(self, x: float, y: float, words: str, kind: str = "", anchor: str = "middle") -> None:
-        """One line of words."""
+        """Draw one line of text."""
         self._parts.append(
             f'<text class="{kind}" x="{x:g}" y="{y:g}" text-anchor="{anchor}">{escape(words)}</text>'
         )
 
     def box(self, x: float, y: float, width: float, height: float, *lines: str, kind: str = "box") -> None:
-        """A box with a heading and softer lines below it."""
+        """Draw a box with a bold heading and lighter lines below it."""
         self._parts.append(
             f'<rect class="{kind}" x="{x:g}" y="{y:g}" width="{width:g}" height="{height:g}" rx="5"/>'
         )
@@ -58,12 +58,12 @@ class Drawing:
             self.text(x + width / 2, first + 18 * number, line, "soft" if number else "strong")
 
     def line(self, *points: tuple[float, float], kind: str = "line", ends: str = "end") -> None:
-        """A line through the points. ends: where it has a head, "end", "both" or ""."""
+        """Draw a line through the points. ends: where it has arrowheads, "end", "both" or ""."""
         heads = ' marker-end="url(#head)"' if ends else ""
         heads += ' marker-start="url(#head)"' if ends == "both" else ""
         way = " ".join(f"{'L' if n else 'M'}{x:g} {y:g}" for n, (x, y) in enumerate(points))
         self._parts.append(f'<path class="{kind}" d="{way}"{heads}/>')
 
     def svg(self) -> str:
-        """The file."""
+        """Render the drawing as an SVG document."""
         return "\n".join([self._head, *self._parts, "</svg>"]) + "\n"

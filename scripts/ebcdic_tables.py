@@ -17,7 +17,7 @@ NONE = "\ufffd"
 
 
 def characters(page: str, codes: list[bytes]) -> str:
-    """The character of each code."""
+    """Decode each byte sequence in an EBCDIC code page, using `iconv`."""
     return "".join(_character(page, code) for code in codes)
 
 
@@ -28,7 +28,7 @@ def _character(page: str, code: bytes) -> str:
 
 
 def lines() -> Iterator[str]:
-    """The lines of the file."""
+    """Yield the lines of ebcdic.txt."""
     for page in PAGES:
         yield f"{page} {characters(page, [bytes([code]) for code in range(0x40, 0xFF)])}"
     for first in range(0x41, 0x69):

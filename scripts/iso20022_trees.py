@@ -40,7 +40,7 @@ def main() -> None:
 
 
 def table_of(schema: etree._Element) -> dict[str, Any]:
-    """The root element, the parts (complex types) and the texts (simple types) of one schema."""
+    """Convert a schema to a table of its root, parts (complex types) and texts (simple types)."""
     [root] = schema.findall(f"{XS}element")
     parts = {name_of(node): part_of(node) for node in schema.findall(f"{XS}complexType")}
     texts = {name_of(node): text_of(node) for node in schema.findall(f"{XS}simpleType")}
@@ -48,7 +48,7 @@ def table_of(schema: etree._Element) -> dict[str, Any]:
 
 
 def part_of(node: etree._Element) -> dict[str, Any]:
-    """One complex type: its elements in order, its alternatives, any content, or a text with attributes."""
+    """Convert a complex type: a sequence, a choice, any content, or a text with attributes."""
     [body] = node
     kind = local(body)
     if kind == "simpleContent":
@@ -63,7 +63,7 @@ def part_of(node: etree._Element) -> dict[str, Any]:
 
 
 def element_of(node: etree._Element) -> str:
-    """An element as "name type least..most", most being * where there is no limit."""
+    """Format an element as "name type min..max", with * for unbounded."""
     if local(node) != "element" or set(node.attrib) - {"name", "type", "minOccurs", "maxOccurs"}:
         raise ValueError(f"{local(node)} with {dict(node.attrib)} is not understood")
     most = node.attrib.get("maxOccurs", "1").replace("unbounded", "*")
@@ -71,7 +71,7 @@ def element_of(node: etree._Element) -> str:
 
 
 def text_of(node: etree._Element) -> dict[str, Any]:
-    """One simple type: its base and its facets."""
+    """Convert a simple type to its base and facets."""
     [restriction] = node
     text: dict[str, Any] = {"base": restriction.attrib["base"].removeprefix("xs:")}
     for facet in restriction:
@@ -88,7 +88,7 @@ def text_of(node: etree._Element) -> dict[str, Any]:
 
 
 def required(node: etree._Element) -> str:
-    """The type of an attribute, which must be a required one."""
+    """Return an attribute's type. Raises ValueError unless the attribute is required."""
     if local(node) != "attribute" or node.attrib.get("use") != "required":
         raise ValueError(f"{local(node)} with {dict(node.attrib)} is not understood")
     return node.attrib["type"]
@@ -105,7 +105,7 @@ def local(node: etree._Element) -> str:
 
 
 def rendered(table: dict[str, Any]) -> str:
-    """The table as JSON with one type per line, which keeps differences readable."""
+    """Render the table as JSON with one type per line, which keeps diffs readable."""
     sections = [f'"root": {json.dumps(table["root"])}']
     for section in ("parts", "texts"):
         lines = [f"{json.dumps(name)}: {json.dumps(body)}" for name, body in sorted(table[section].items())]

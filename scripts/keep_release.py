@@ -1,13 +1,11 @@
-"""Keep what a release leaves behind: the folder of a small node, made and stopped by that release's own code.
+"""Archive a release's upgrade fixture: the folder of a small node, run and stopped by that release.
 
     .venv/bin/python scripts/keep_release.py COMMIT
-
-When: once for each release, as soon as its commit is chosen. From then on tests/store/test_released.py opens
-the folder with the code as it is. One that is there is never made anew: it stands for what operators have.
-Then scripts/surface.py records beside it what programs rely on.
-
-The commit's code runs in the environment of this checkout, on a network of one. Clients send what lies in
-tests/released/messages/before. Their keys are thrown away with the test: they protect nothing.
+Run it once per release, as soon as the commit is chosen. tests/store/test_released.py then opens the folder
+with the current code. An existing fixture is never rebuilt, because it represents what operators have.
+scripts/surface.py then records the release's public interface beside it. The commit's code runs in this
+checkout's environment, on a one-member network. Clients send the files in tests/released/messages/before.
+Their keys are disposable and protect nothing.
 """
 
 import argparse
@@ -38,7 +36,7 @@ PATIENCE_SECONDS = 60.0
 
 
 def main() -> None:
-    """Make the folder, and say what was done."""
+    """Create the fixture for the commit on the command line, printing progress."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
@@ -63,20 +61,20 @@ def main() -> None:
 
 @dataclass(frozen=True)
 class Release:
-    """A release and a node of it. code: its checkout."""
+    """A release's checkout (`code`) and the folder of a node that it runs."""
 
     code: Path
     folder: Path
 
     def yakujo(self, *arguments: str) -> str:
-        """What a command of the release prints about the node."""
+        """Run one of the release's commands on the node and return its output."""
         done = self._run(*arguments)
         if done.returncode > 1:  # 1: done, and something was found
             sys.exit(f"yakujo {' '.join(arguments)}: {done.stderr}")
         return done.stdout
 
     def live(self) -> None:
-        """Make the node, have it confirm trades, stop it, and leave something for its next start."""
+        """Create the node, confirm trades, stop it, and leave a proposal queued for its next start."""
         print(f"yakujo init, with the code of {self.code.name}")
         self.yakujo("init", "--port", str(first_port_of_node()))
         investor = self.code / "conf" / "clients" / "manager-iso20022.toml"

@@ -1,6 +1,6 @@
-"""Write mappings/mapping.schema.json, by which editors complete and check mapping files.
+"""Write mappings/mapping.schema.json, which editors use to complete and check mapping files.
 
-It follows from the models. docs/integrators/mapping-reference.md says what each setting means.
+The schema derives from the models, and its descriptions from docs/integrators/mapping-reference.md.
 """
 
 import json
@@ -40,7 +40,7 @@ Schema = dict[str, Any]
 
 
 def mapping_schema() -> Schema:
-    """The schema of a mapping file."""
+    """Build the JSON Schema of a mapping file."""
     found = MappingFile.model_json_schema()
     definitions: Schema = found.pop("$defs")
     models = {**definitions, "MappingFile": found}
@@ -71,7 +71,7 @@ def mapping_schema() -> Schema:
 
 
 def meanings() -> dict[str, dict[str, str]]:
-    """What the page says of each setting, by model and name."""
+    """Read each setting's description from the mapping reference, by model and name."""
     found: dict[str, dict[str, str]] = {name: {} for name in HEADINGS.values()}
     for section in re.split(r"^##+ ", PAGE.read_text(encoding="utf-8"), flags=re.MULTILINE):
         model = HEADINGS.get(section.partition("\n")[0])
@@ -94,7 +94,7 @@ def _describe(schema: Schema, texts: dict[str, str]) -> None:
 
 
 def _describe_parts(definitions: Schema, schema: Schema) -> None:
-    """Say what a setting means at the part that it refers to as well: editors look there alone."""
+    """Copy each setting's description to the definition it refers to, since editors look only there."""
     for own in schema.get("properties", {}).values():
         refers = [each["$ref"] for each in (own, *own.get("anyOf", ())) if "$ref" in each]
         if len(refers) == 1 and "description" in own:
@@ -148,7 +148,7 @@ def _joined(found: list[Schema]) -> Schema:
 
 
 def _meanings_in(page: str) -> dict[str, str]:
-    """What a page says of the settings of a layout, and of what stands in them."""
+    """Read the descriptions of a layout's settings from a manual page."""
     rows = re.findall(r"^\| (`.*?) \| (.*?) \|", (PAGES / page).read_text(encoding="utf-8"), re.MULTILINE)
     return {name: _plain(text) for names, text in reversed(rows) for name in re.findall(r"`(\w+)`", names)}
 
@@ -172,7 +172,7 @@ def _underline_one_word(name: str, schema: Schema) -> None:
 
 
 def text() -> str:
-    """The file."""
+    """Render the schema as the text of mapping.schema.json."""
     return json.dumps(mapping_schema(), indent=1, ensure_ascii=False) + "\n"
 
 

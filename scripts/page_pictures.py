@@ -38,7 +38,7 @@ IN_DOCS = {
 
 @contextmanager
 def played(folder: Path, blocks: int = 200) -> Iterator[dict[str, str]]:
-    """The demo's nodes after the play; addresses that sign in, by firm."""
+    """Run the demo and keep its nodes up; yield the sign-in URLs by firm."""
     command = [sys.executable, "-m", "node", "demo", "--stay", "--blocks", str(blocks), "--keep", str(folder)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as demo:
         assert demo.stdout is not None
@@ -56,7 +56,7 @@ def played(folder: Path, blocks: int = 200) -> Iterator[dict[str, str]]:
 
 
 def signed_in(browser: Browser, address: str, **look: Any) -> Page:
-    """A page of somebody who has signed in with an address."""
+    """Open a browser page and sign in with a one-time URL."""
     page = browser.new_context(**look).new_page()
     page.goto(address)
     page.wait_for_selector("h1 >> visible=true")
@@ -65,7 +65,7 @@ def signed_in(browser: Browser, address: str, **look: Any) -> Page:
 
 
 def looks(view: str, *, docs: bool) -> Iterator[tuple[str, dict[str, Any]]]:
-    """The name of each picture of a view, and what the browser is to be like for it."""
+    """Yield the file name and browser options for each screenshot of a view."""
     for width, scheme, language in product(WIDTHS, SCHEMES, LANGUAGES):
         shown = IN_DOCS.get((view, width, scheme, language))
         if shown is not None or not docs:
@@ -81,7 +81,7 @@ def looks(view: str, *, docs: bool) -> Iterator[tuple[str, dict[str, Any]]]:
 
 
 def take(browser: Browser, address: str, folder: Path, *, docs: bool) -> None:
-    """Take all pictures. address: signs somebody in."""
+    """Take all screenshots. address: a sign-in URL."""
     page = signed_in(browser, address)
     state, origin = page.context.storage_state(), page.url.rstrip("/")
     trade = page.locator("main a[href^='/trades/']").first.get_attribute("href")
@@ -95,7 +95,7 @@ def take(browser: Browser, address: str, folder: Path, *, docs: bool) -> None:
 
 
 def main() -> None:
-    """Take them."""
+    """Take the screenshots that the command line asks for."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path)
     parser.add_argument("--docs", action="store_true", help="those that the manual shows")

@@ -35,7 +35,7 @@ FOLDER = ROOT / "docs" / "pictures"
 
 
 def providers() -> str:
-    """Clients, each with its own format, their service providers, and one ledger."""
+    """Draw the clients with their formats, their service providers, and the ledger."""
     served = {
         "sp1": (("Broker", "broker-fix"), ("Broker", "broker-files")),
         "sp2": (("Asset manager", "manager-cp932"),),
@@ -61,7 +61,7 @@ def providers() -> str:
 
 
 def spoken(client: str) -> str:
-    """How a client of conf/clients speaks."""
+    """Return a label for the format and link of a client in conf/clients."""
     given = tomllib.loads((ROOT / "conf" / "clients" / f"{client}.toml").read_text(encoding="utf-8"))
     return {
         ("fix", "fix"): "FIX 4.4 session",
@@ -73,7 +73,7 @@ def spoken(client: str) -> str:
 
 
 def trade() -> str:
-    """The messages of docs/start.md, from top to bottom."""
+    """Draw the messages of docs/start.md as a sequence diagram."""
     page = (ROOT / "docs" / "start.md").read_text(encoding="utf-8")
     acknowledged = re.findall(r"^35=(\w+)$.*?^87=(\d)$", page, re.DOTALL | re.MULTILINE)
     results = re.findall(r",(受付|一致|ファンド不一致),", page)
@@ -132,7 +132,7 @@ READERS: dict[tuple[EntryKind, ...], tuple[str, tuple[str, str, str]]] = {
 
 
 def readers() -> str:
-    """Who can read which entries."""
+    """Draw a table of who can read each kind of ledger entry."""
     assert sorted(kind for kinds in READERS for kind in kinds) == sorted(EntryKind), (
         "a kind of entry is missing"
     )
@@ -182,7 +182,7 @@ ROUTE = (  # ARCHITECTURE.md's steps in order: the room, and what happens there
 
 
 def route() -> str:
-    """The way of a message through the rooms, and the answer's way back."""
+    """Draw a message's route through the packages, and the answer's route back."""
     drawing = Drawing(980, 470, "The route of one message")
     for row, rooms in enumerate(ROUTE):
         for column, (step, room, does) in enumerate(rooms):
@@ -205,7 +205,7 @@ def route() -> str:
 
 
 def day() -> str:
-    """A trade date with its deadlines."""
+    """Draw a trade date's timeline with its deadlines."""
     rules = tomllib.loads((ROOT / "conf" / "rules.toml").read_text(encoding="utf-8"))["rules"]
     first, last = rules["deadlines"]["remind_at"]
     alarm = datetime.combine(date.min, first) - timedelta(seconds=AlarmSettings().before_deadline_seconds)
@@ -228,7 +228,7 @@ def day() -> str:
 
 
 def status() -> str:
-    """The terminal, with what `yakujo status` prints."""
+    """Draw a terminal with the output of `yakujo status`."""
     found = NodeStatus.model_validate_json((FOLDER / "status.json").read_bytes())
     console = Console(
         record=True, width=92, file=io.StringIO(), highlight=False, emoji=False, force_terminal=True
@@ -247,7 +247,7 @@ PICTURES: dict[str, Callable[[], str]] = {
 
 
 def main() -> int:
-    """Write them all, or say which are stale."""
+    """Write all pictures, or with --check list the stale ones."""
     check, stale = "--check" in sys.argv[1:], 0
     for name, draw in PICTURES.items():
         path, drawn = FOLDER / f"{name}.svg", draw()

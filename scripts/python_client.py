@@ -46,7 +46,7 @@ TAKE_ANSWERS = '''
 
 
 def client_source() -> str:
-    """The file."""
+    """Generate the source of the Python client from docs/openapi.json."""
     document = json.loads((ROOT / "docs" / "openapi.json").read_text(encoding="utf-8"))
     types = Types(document["components"]["schemas"])
     operations = [
@@ -70,7 +70,7 @@ def client_source() -> str:
 
 
 def common() -> str:
-    """What is the same for all operations, with what the types need."""
+    """Return the client's header and the transport code from scripts/caller.py."""
     _, _, text = (ROOT / "scripts" / "caller.py").read_text(encoding="utf-8").split('"""', 2)
     text = text.replace("TYPE_CHECKING, Any\n", "TYPE_CHECKING, Any, Literal, TypedDict, Union\n")
     return HEAD + text.replace("    from ssl", "    from ssl").replace(
@@ -79,7 +79,7 @@ def common() -> str:
 
 
 class Types:
-    """The document's schemas as Python types."""
+    """A renderer of the OpenAPI document's schemas as Python types."""
 
     def __init__(self, schemas: Mapping[str, Any]) -> None:
         self._schemas = schemas
@@ -96,11 +96,11 @@ class Types:
         self._unions: dict[str, list[str]] = {}
 
     def words(self) -> Iterator[str]:
-        """The closed lists of words."""
+        """Yield a Literal alias for each enum."""
         return (f"{name} = {literal(words)}" for words, name in self._lists.items())
 
     def tables(self) -> Iterator[str]:
-        """The classes."""
+        """Yield a TypedDict class for each object schema."""
         for name, schema in self._schemas.items():
             if "enum" not in schema:
                 kinds = {field: self.of(one) for field, one in schema["properties"].items()}
@@ -109,11 +109,11 @@ class Types:
                 yield table(self._names[name], schema["description"], fields)
 
     def unions(self) -> Iterator[str]:
-        """The kinds of message, which their field `kind` tells apart."""
+        """Yield a Union alias for each set of messages discriminated by `kind`."""
         return (f"{name} = Union[{', '.join(options)}]" for name, options in self._unions.items())
 
     def of(self, schema: Mapping[str, Any]) -> str:
-        """The type of what a schema describes."""
+        """Return the Python type expression for a schema."""
         match schema:
             case {"$ref": name}:
                 return self._names[name.rpartition("/")[2]]
@@ -136,12 +136,12 @@ class Types:
 
 
 def literal(words: Any) -> str:
-    """The type of a closed list of words."""
+    """Render a Literal type of these strings."""
     return f"Literal[{', '.join(json.dumps(word) for word in words)}]"
 
 
 def table(name: str, description: str, fields: Mapping[str, str]) -> str:
-    """The class of an object with these fields."""
+    """Render a TypedDict class with these fields."""
     text = description.replace("\n", "\n    ")
     told = f'"""{text}\n    """' if "\n" in text else f'"""{text}"""'
     lines = [f"class {name}(TypedDict):", told, "", *(f"{n}: {kind}" for n, kind in fields.items())]
@@ -149,7 +149,7 @@ def table(name: str, description: str, fields: Mapping[str, str]) -> str:
 
 
 def events(operation: Mapping[str, Any], types: Types) -> Iterator[str]:
-    """The classes of an operation's events, and the type of them all."""
+    """Yield the classes of an operation's server-sent events, and their union."""
     names = []
     for event, data in success(operation).get("text/event-stream", {"x-events": {}})["x-events"].items():
         names.append(f"{event.title()}Event")
@@ -160,12 +160,12 @@ def events(operation: Mapping[str, Any], types: Types) -> Iterator[str]:
 
 
 def success(operation: Mapping[str, Any]) -> Mapping[str, Any]:
-    """What an operation gives, by type."""
+    """Return the content of an operation's 2xx response, by media type."""
     return next(one["content"] for status, one in operation["responses"].items() if status.startswith("2"))
 
 
 def methods(method: str, path: str, operation: Mapping[str, Any], types: Types) -> Iterator[str]:
-    """An operation as a method, and another one for its tables as CSV."""
+    """Yield an operation's method, plus a CSV variant if it has one."""
     gives, name = success(operation), operation["operationId"]
     asked = operation.get("parameters", [])
     if "text/event-stream" in gives:
@@ -182,7 +182,7 @@ def methods(method: str, path: str, operation: Mapping[str, Any], types: Types) 
 
 
 def definition(operation: Mapping[str, Any], asked: list[Any], types: Types, told: str, call: str) -> str:
-    """A method. What must be given comes first; all else is given by name."""
+    """Render one method, with required parameters first and the others keyword-only."""
     given, optional, lines = ["self"], [], [operation["summary"], ""]
     sent: dict[str, list[str]] = {"path": [], "query": [], "header": []}
     for one in asked:

@@ -136,7 +136,7 @@ def parallel_build_ext() -> type:
 
 
 def say(text: str) -> None:
-    """Tell the person who waits; standard output is kept for the path."""
+    """Print progress to standard error; standard output is reserved for the wheel's path."""
     print(text, file=sys.stderr, flush=True)
 
 

@@ -1,6 +1,6 @@
-"""Record tests/golden/ledger anew: entries of a market in memory, and what each contract decides on them.
+"""Regenerate tests/golden/ledger: a simulated market's entries, and each matching version's decisions.
 
-Only for a version that no network uses yet: for all others what stands there must never change.
+Use it only for a version that no network runs yet: the files of all others must never change.
 """
 
 import sys

@@ -58,7 +58,7 @@ TIMES = ("date", "time", "date-time")
 
 
 def surface(checkout: Path) -> dict[str, Tree]:
-    """The parts of the surface: what is `given` to Yakujo, and what is `told` by it."""
+    """Describe a checkout's public interface by part: its inputs (`given`) and outputs (`told`)."""
     openapi = json.loads((checkout / "docs" / "openapi.json").read_text(encoding="utf-8"))
     layout = json.loads((checkout / "docs" / "canonical.schema.json").read_text(encoding="utf-8"))
     shared = {name: typed(schema) for name, schema in layout["$defs"].items()}
@@ -81,7 +81,7 @@ def surface(checkout: Path) -> dict[str, Tree]:
 
 
 def typed(schema: Tree) -> Any:
-    """The type that a JSON Schema describes."""
+    """Convert a JSON Schema to this module's compact type notation."""
     match schema:
         case {"$ref": name}:
             return name.rsplit("/", 1)[1]
@@ -120,7 +120,7 @@ def _field(name: str, schema: Tree, *, required: bool) -> str:
 
 
 def _limits(schema: Tree) -> str:
-    """How great a number, or how long a text or a list, may be."""
+    """Format a schema's range of values or lengths."""
     ends = [
         next((str(schema[f"{end}{of}"]) for of in ("imum", "Length", "Items") if f"{end}{of}" in schema), "")
         for end in ("min", "max")
@@ -144,7 +144,7 @@ def _commands() -> Iterator[tuple[str, Any]]:
 
 
 def _parameters(command: Any) -> Tree:
-    """What may be typed after a command: arguments by their place, options by each of their names."""
+    """Describe a command's arguments by position, and its options by each of their names."""
     hints = get_type_hints(unwrap(command.callback), include_extras=True)
     found, place = {}, 0
     for one in command.params:
@@ -177,7 +177,7 @@ def _taken(one: Any, hint: Any) -> Any:
 
 
 def _printed() -> Tree:
-    """What each command prints for programs."""
+    """Describe each command's --json output."""
     told = {}
     for name, command in _commands():
         if any("--json" in one.opts for one in command.params):
@@ -187,7 +187,7 @@ def _printed() -> Tree:
 
 
 def given_to_print_json(function: Any) -> Any:
-    """The type of what a function of a command prints as data; None where it prints none."""
+    """Infer the type that a command passes to `print_json`; None if it prints no JSON."""
     source = ast.parse(dedent(getsource(function)))
     names = dict(function.__globals__)
     for one in ast.walk(source):
@@ -246,7 +246,7 @@ class _Sources:
         }
 
     def defined(self, name: str) -> Any:
-        """What the one module that defines a name has under it."""
+        """Return a name's value from the only module that defines it."""
         begins = re.compile(rf"^(?:def )?{name}\b(?:\(|:| =)", re.MULTILINE)
         [module] = [module for module, text in self.texts.items() if begins.search(text)]
         return getattr(import_module(module), name)
@@ -270,7 +270,7 @@ def _has(one: ast.ClassDef, fields: tuple[str, ...]) -> bool:
 
 
 def _files(sources: _Sources) -> Tree:
-    """What each file may hold, and the words of mappings that are no fields of a class."""
+    """Describe each file's allowed content, plus the converters and reserved names of mappings."""
     types = {file: sources.having(*(f"{key}:" for key in keys.split())) for file, keys in FILES.items()}
     types["statements and changes of master data"] = sources.having("act: Literal")
     found = _types(types, "given")
@@ -310,7 +310,7 @@ def _types(types: Tree, direction: str) -> Tree:
 
 
 def _without_null(schema: Tree) -> Tree:
-    """What is given has no null: it is left out."""
+    """Remove null from an input schema: inputs omit such values."""
     if "anyOf" in schema:
         schema["anyOf"] = [one for one in schema["anyOf"] if one != {"type": "null"}]
     return schema
@@ -374,7 +374,7 @@ def _names(body: list[ast.stmt]) -> Iterator[tuple[str, Any]]:
 
 
 def as_text(value: Any, indent: int = 0) -> str:
-    """JSON with sorted names; what has room in a line stands in one."""
+    """Format a value as JSON with sorted keys, keeping on one line whatever fits."""
     line = json.dumps(value, ensure_ascii=False, sort_keys=True)
     if len(line) + indent <= WIDTH or not isinstance(value, dict | list):
         return line
@@ -391,7 +391,7 @@ def as_text(value: Any, indent: int = 0) -> str:
 
 
 def record(checkout: Path, folder: Path) -> None:
-    """Write the surface of a checkout, the files that use it, and what its commands make of some."""
+    """Save a checkout's public interface, its shipped files and some sample command output."""
     (folder / "surface").mkdir(parents=True, exist_ok=True)
     for part, found in surface(checkout).items():
         (folder / "surface" / f"{part}.json").write_text(as_text(found) + "\n", encoding="utf-8")
@@ -410,7 +410,7 @@ def record(checkout: Path, folder: Path) -> None:
 
 
 def _said(checkout: Path, *arguments: str) -> str:
-    """What a command of the checkout prints, in its folder."""
+    """Run one of the checkout's commands in its folder and return the output."""
     command = [sys.executable, "-m", "node", *arguments]
     environment = {**os.environ, "PYTHONPATH": str(checkout)}
     return subprocess.run(

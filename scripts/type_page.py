@@ -75,7 +75,7 @@ MASKS = {
 
 @dataclass
 class Step:
-    """What is typed, and where the page shows what that prints."""
+    """A block of commands on a manual page, with the text and position of its documented output."""
 
     typed: str
     shown: str | None
@@ -85,17 +85,17 @@ class Step:
 
     @property
     def runs_on(self) -> bool:
-        """Whether it keeps its terminal."""
+        """Whether the step ends in `yakujo run`, and so occupies its terminal."""
         return bool(re.search(r"^(\.venv/bin/)?yakujo run\b.*\Z", self.typed.strip(), re.MULTILINE))
 
     @property
     def only_looks(self) -> bool:
-        """Whether it may be typed again until what it waits for has happened."""
+        """Whether the step changes nothing, and so may be repeated until its output matches."""
         return all(LOOKING.match(line) for line in self.typed.strip().splitlines())
 
 
 def steps_of(page: str) -> Iterator[Step]:
-    """The blocks that are typed, each with the output that stands next."""
+    """Yield a page's command blocks, each with the output block that follows it."""
     blocks = list(FENCE.finditer(page))
     for block, after in zip(blocks, [*blocks[1:], None], strict=True):
         if block[1] == "befalls":
@@ -107,13 +107,13 @@ def steps_of(page: str) -> Iterator[Step]:
 
 
 def reader() -> dict[str, str]:
-    """The variables of someone who has installed Yakujo."""
+    """Return the environment variables of a user who has installed Yakujo."""
     path = f"{Path(sys.prefix) / 'bin'}{os.pathsep}{os.environ['PATH']}"
     return {**os.environ, "PATH": path, "YAKUJO_CONF": str(ROOT / "conf")}
 
 
 class Terminal:
-    """A shell whose commands believe that a person watches."""
+    """A shell on a pseudo-terminal, so that commands behave as they do for a user."""
 
     def __init__(self, folder: Path) -> None:
         self.screen, inner = pty.openpty()
@@ -132,20 +132,20 @@ class Terminal:
         os.close(inner)
 
     def type(self, commands: str) -> tuple[str, int]:
-        """What they print, and the exit code of the last one."""
+        """Run commands; return their output and the last one's exit code."""
         self.send(f"{commands}\nprintf '\\n<%s>' $?\n")
         printed = self.read(r"\n<(\d+)>\Z")
         text, _, code = printed.rpartition("\n<")
         return text, int(code[:-1])
 
     def send(self, commands: str) -> None:
-        """Type them, and wait for nothing."""
+        """Send commands to the shell without waiting."""
         assert self.shell.stdin is not None
         self.shell.stdin.write(commands.encode())
         self.shell.stdin.flush()
 
     def read(self, until: str) -> str:
-        """What is printed up to something; fail where that does not come."""
+        """Read output until it matches the pattern `until`. Raises TimeoutError."""
         printed, deadline = b"", time.monotonic() + PATIENCE_SECONDS
         while not re.search(until, text := printed.decode(errors="replace").replace("\r\n", "\n")):
             if not select.select([self.screen], [], [], max(0, deadline - time.monotonic()))[0]:
@@ -169,22 +169,22 @@ class Terminal:
 
 
 def masked(text: str) -> list[str]:
-    """The lines, without what differs from run to run."""
+    """Split output into lines, masking the values that vary between runs."""
     for pattern, instead in MASKS.items():
         text = re.sub(pattern, instead, text, flags=re.MULTILINE)
     return text.strip().splitlines()
 
 
 def alike(step: Step, shown: str, seen: str) -> bool:
-    """Whether the page shows what is seen. Files that `*` finds are named by ids: their order is open."""
+    """Return whether documented and actual output match; in any order if the command has a `*`."""
     one, other = masked(shown), masked(seen)
     return one == other or ("*" in step.typed and sorted(one) == sorted(other))
 
 
 def found(page: str, folder: Path) -> None:
-    """Type all commands of a page that founds a network; fail at the first that fails.
+    """Run all commands of a page that founds a network; fail at the first error.
 
-    Another program may have the ports that the page shows: others are taken before `yakujo check` looks.
+    The page's ports may be in use, so free ones are substituted before `yakujo check`.
     """
     typed = [step.typed for step in steps_of(page)]
     checks = next(number for number, text in enumerate(typed) if text.startswith("yakujo check"))
@@ -198,7 +198,7 @@ def found(page: str, folder: Path) -> None:
 
 
 def typed_in(folder: Path, commands: Iterable[str]) -> None:
-    """Type commands; fail at the first that fails."""
+    """Run shell commands in a folder; fail at the first error."""
     subprocess.run(
         ["sh", "-eu"],
         input="".join(commands).encode(),
@@ -210,7 +210,7 @@ def typed_in(folder: Path, commands: Iterable[str]) -> None:
 
 
 class Screens:
-    """The terminals of a page's reader, the last of them free. A node keeps the one in which it runs."""
+    """The terminals used for one page: one for each running node, and a free one."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -218,11 +218,11 @@ class Screens:
 
     @property
     def free(self) -> Terminal:
-        """The one into which the next command is typed."""
+        """The terminal that runs the next command."""
         return self._terminals[""]
 
     def run(self, *commands: str) -> str:
-        """Run nodes, each in a terminal of its own; what they say once they run."""
+        """Start nodes, each in its own terminal; return their "node runs" log lines."""
         nodes = [command.split()[-1] for command in commands]
         for command, node in zip(commands, nodes, strict=True):
             self.free.send(f"{command}\n")
@@ -232,7 +232,7 @@ class Screens:
         return "".join(re.findall(r".*node runs.*\n", logged))  # among others, in no certain order
 
     def befall(self, commands: str) -> None:
-        """Type what no reader sees, each line again until it succeeds."""
+        """Run a page's hidden commands, retrying each line until it succeeds."""
         for line in commands.splitlines():
             if line.startswith("stop "):
                 self._terminals.pop(line.split()[1]).close()
@@ -244,13 +244,13 @@ class Screens:
                 time.sleep(0.5)
 
     def close(self) -> None:
-        """End all that runs, the last first."""
+        """Close all terminals and stop their processes, newest first."""
         for terminal in reversed(self._terminals.values()):
             terminal.close()
 
 
 def play(page: str, folder: Path, *, write: bool) -> Iterator[tuple[Step, str]]:
-    """Type all steps in order; give what each has printed, as the page's reader would see it."""
+    """Run a page's steps in order; yield each with its output as a reader would see it."""
     port = ports_in_a_row(3).start
     screens = Screens(folder)
     try:
@@ -271,14 +271,14 @@ def play(page: str, folder: Path, *, write: bool) -> Iterator[tuple[Step, str]]:
 
 
 def as_read(seen: str, folder: Path) -> str:
-    """What a terminal has shown, as text, with the places of the page's reader."""
+    """Tidy terminal output, replacing local paths with those that the manual uses."""
     for place, instead in ((sys.prefix, f"{HOME}/.venv"), (str(folder.resolve()), HOME)):
         seen = seen.replace(place, instead)
     return "".join(f"{line.rstrip()}\n" for line in seen.strip("\n").splitlines())
 
 
 def typed(terminal: Terminal, step: Step, commands: str, *, write: bool) -> str:
-    """What they print. Those that only look are typed again until they print what the page shows."""
+    """Run a step and return its output. Read-only steps repeat until they match the page."""
     seen, code = terminal.type(commands)
     since, deadline = time.monotonic(), time.monotonic() + PATIENCE_SECONDS
     while step.only_looks and time.monotonic() < deadline:
@@ -295,7 +295,7 @@ def typed(terminal: Terminal, step: Step, commands: str, *, write: bool) -> str:
 
 
 def move_ports(settings: Path, first: int) -> None:
-    """Let a node listen where nobody else does on this machine."""
+    """Rewrite a node's settings to use the ports from `first` on."""
     text = settings.read_text()
     moved = re.sub(rf"\b{PORT // 10}(\d)\b", lambda found: str(first + int(found[1]) - PORT % 10), text)
     if moved != text:
@@ -303,9 +303,9 @@ def move_ports(settings: Path, first: int) -> None:
 
 
 def judge(path: Path, folder: Path, *, write: bool) -> int:
-    """Type a page, and tell what differs; how many of its outputs do.
+    """Run a page, print the differences, and return how many outputs differ.
 
-    write: if any does, write all of them, so that the ids and times on a page are those of one run.
+    write: if any differs, rewrite all outputs, so that the page's ids and times come from one run.
     """
     page = path.read_text(encoding="utf-8")
     written, end, different = "", 0, 0
@@ -325,7 +325,7 @@ def judge(path: Path, folder: Path, *, write: bool) -> int:
 
 
 def main() -> int:
-    """Judge or write each page that is named."""
+    """Check or rewrite each page named on the command line."""
     parser = argparse.ArgumentParser(description=__doc__.partition("\n")[0])
     parser.add_argument("--write", action="store_true", help="write what is seen into the page")
     parser.add_argument("--after", type=Path, metavar="PAGE", help="type the commands of this page first")

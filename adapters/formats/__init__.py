@@ -1,1 +1,1 @@
-"""Formats: bytes to fields and back, pure. One folder for each; none knows another."""
+"""Pure codecs between bytes and fields, with one independent package for each format."""

@@ -1,1 +1,1 @@
-"""Links: how bytes come from a client and go to it. One folder for each; none knows another."""
+"""Links: the transports between the node and its clients, one independent subpackage each."""

@@ -1,1 +1,1 @@
-"""Mapping files: native fields joined with the canonical layout, both ways."""
+"""The mapping engine: translates between clients' native fields and canonical messages, both ways."""

@@ -1,4 +1,4 @@
-"""Who pays or receives for one side, as a cash party of ISO 20022."""
+"""Writes one side's cash agent and account as an ISO 20022 cash party."""
 
 import re
 from typing import Any
@@ -8,7 +8,7 @@ _CHARACTERS_MAX = 34
 
 
 def cash_party(side: Any, _: object) -> dict[str, Any] | None:
-    """The bank with the account there; nothing where no BIC names it. An account with no room is left out."""
+    """Build a side's ISO 20022 cash party; None without a BIC. An overlong account is omitted."""
     agent, account = side.get("cash_agent"), side.get("cash_account")
     if not agent or not BIC.fullmatch(agent):
         return None

@@ -1,4 +1,4 @@
-"""Checks at load that no rule of a mapping can see alone: canonical places and codes exist in the layout."""
+"""Validates a whole mapping at load: its canonical paths and codes must exist in the model."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from enum import Enum
@@ -24,9 +24,9 @@ STATUS, FINALITY = "status", "finality"  # of an answer: its status, and whether
 
 
 def mistakes(mapping: MappingFile) -> Iterator[Mistake]:
-    """What is wrong with the canonical side of `mapping`, and what a draft leaves undecided.
+    """Yield the errors on the canonical side of a mapping, and the undecided entries of a draft.
 
-    A mapping that reads fills the messages that it says; what it writes is one of these, or an answer.
+    A mapping must fill each message that it declares; it writes from one of these or from an answer.
     """
     yield from (Mistake(f"undecided: {entry}", key="undecided") for entry in mapping.undecided)
     said: list[Any] = [CLASSES[says.kind] for says in mapping.says]
@@ -55,7 +55,7 @@ def mistakes(mapping: MappingFile) -> Iterator[Mistake]:
 
 
 def _without_room(rules: Level, *, inside: bool) -> Iterator[Mistake]:
-    """Rules whose text has too little room. inside: of a group, in whose entries a text goes on."""
+    """Yield errors for rules whose length limit cannot work. inside: the rules belong to a group."""
     for rule in rules.field:
         path = rule.at_paths[0]
         in_entry = inside or any(step.index is not None for step in path[:-1])
@@ -71,9 +71,9 @@ def _without_room(rules: Level, *, inside: bool) -> Iterator[Mistake]:
 
 
 def _unmarked(rules: Level) -> Iterator[Mistake]:
-    """Rules that show a status and do not ask whether it is final: a provisional one would look as if it was.
+    """Yield errors for rules that write a status without testing its finality.
 
-    Inside a group nothing can ask: there the group must.
+    A provisional status would look final. Rules inside a group cannot test it, so the group must.
     """
     every: tuple[FieldRule | ConstantRule | GroupRule, ...] = (*rules.field, *rules.constant, *rules.group)
     for rule in every:
@@ -133,13 +133,13 @@ def _in_rule(rule: FieldRule, roots: Sequence[Any]) -> Iterator[Mistake]:
 
 
 def _nowhere(place: str, roots: Sequence[Any]) -> str:
-    """That a canonical place does not exist, and which was probably meant."""
+    """Format the error for an unknown canonical path, with the closest match."""
     meant = close_to(place, {name for root in roots for name in places_in(root)})
     return f"no canonical object has {place!r}" + (f": write {meant}" if meant else "")
 
 
 def places_in(model: Any, depth: int = 4) -> Iterator[str]:
-    """Every place in a canonical object, down to its texts and numbers."""
+    """Yield the path of every field of a canonical model, down to `depth` levels."""
     if not (depth and isinstance(model, type) and issubclass(model, Canonical | Clause)):
         return
     for name, found in model.model_fields.items():
@@ -153,7 +153,7 @@ def _is_enum(leaf: Any) -> bool:
 
 
 def _leaves(roots: Sequence[Any], path: Path) -> list[Any]:
-    """The types of what `path` leads to from any of `roots`; empty where it leads nowhere."""
+    """Return the types that `path` leads to from any of `roots`; empty if it does not exist."""
     found = list(roots)
     for step in path:
         found = [

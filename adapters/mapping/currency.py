@@ -1,4 +1,4 @@
-"""The rule of a mapping that says where a message has its currency."""
+"""The mapping rule that locates a message's currency."""
 
 from functools import cached_property
 
@@ -6,11 +6,11 @@ from adapters.mapping.paths import Getter, getter, parse_path
 from adapters.mapping.places import AnyPlaces, Rule
 
 OF_OTHER_PARTS = "@currency of other parts"
-"""Given with a message that states no currency, where another message of the same trade does."""
+"""The context key for a currency that only another message of the same trade states."""
 
 
 class CurrencyRule(Rule):
-    """The currency of all prices and amounts without one of their own. at: the first that has one counts."""
+    """The default currency of a message's prices and amounts. at: native paths; the first filled counts."""
 
     at: AnyPlaces = ()
     default: str = ""

@@ -1,4 +1,4 @@
-"""Reads what a custodian answers to a settlement instruction."""
+"""Reads a custodian's responses to a settlement instruction."""
 
 import re
 from collections.abc import Iterator
@@ -21,17 +21,17 @@ from canonical.settlement.reconciliation import ConfirmedDetails
 
 
 class PartSaid(SettledPart):
-    """What has settled, as a custodian says it: nothing may remain. before: how much had settled before."""
+    """A settled quantity as a custodian reports it. remains: may be zero. before: settled earlier."""
 
     remains: Decimal | None = None
     before: Decimal | None = None
 
 
 class AnswerSaid(CustodianAnswer):
-    """What a mapping fills.
+    """A custodian's response as a mapping fills it, before conversion to the ledger's form.
 
-    confirms: what a confirmation repeats of the instruction. preliminary: its code, if it is a
-    pre-confirmation. is_duplicate: it is marked as a duplicate or a copy. part_remains: more is to settle.
+    confirms: the instruction details that a confirmation repeats. preliminary: the code of a
+    pre-confirmation. is_duplicate: marked as a duplicate or copy. part_remains: more is still to settle.
     """
 
     settled: PartSaid | None = None
@@ -49,9 +49,9 @@ _CODE_OF_STATUS: Final = re.compile(r"(?:Prcg|Mtchg|Sttlm)Sts/.*Cd$")
 
 @dataclass(frozen=True, slots=True)
 class ReadAnswer:
-    """The answer, or all that is wrong with it. reference: its own, as far as that could be read.
+    """The result of reading a custodian's message: the response, or the problems that reject it.
 
-    before: how much had settled before what it tells of, where that is said.
+    reference: the message's own, if readable. before: the quantity settled earlier, if stated.
     """
 
     answer: CustodianAnswer | None
@@ -62,7 +62,7 @@ class ReadAnswer:
 
 
 def read_custodian(mapping: MappingFile, decoded: Decoded, given: Given) -> ReadAnswer:
-    """Read a custodian's message. A code of a status or a reason that is not known refuses nothing."""
+    """Read a custodian's status or confirmation. Unknown status or reason codes do not reject it."""
     doubts = tuple(one for one in decoded.doubts if not _CODE_OF_STATUS.search(one.field))
     reading = gather(mapping, (replace(decoded, doubts=doubts),), given, _WANTED, traced=True)
     name = str(reading.document.get("reference", ""))
@@ -121,7 +121,7 @@ def _marked(said: AnswerSaid, *, takes_back: bool) -> CustodianAnswer:
 
 
 def _as_meant(status: dict[str, Any]) -> dict[str, Any]:
-    """A status. Whoever does not cancel since that is done already says that it is."""
+    """Treat a cancellation denied as already cancelled (DCAN) as the status cancelled."""
     codes = {reason.get("code") for reason in status.get("reasons", ())}
     if status["stage"] == Stage.CANCEL_REFUSED and _DONE_ALREADY in codes:
         return {**status, "stage": Stage.CANCELLED}

@@ -83,17 +83,17 @@ def _own_reason(code: Any, issuer: Any) -> Any:
 
 
 def unknown_status(code: str) -> dict[str, Any]:
-    """Build a status that changes nothing, and is shown as it came."""
+    """Build the placeholder for an unknown custodian status code, which is shown but has no effect."""
     return {"stage": Stage.PROCESSING, "reasons": ({"code": Marker.UNKNOWN.value, "text": code[:100]},)}
 
 
 def of_instruction(found: Any, _: object) -> list[dict[str, Any]]:
-    """How an instruction stands."""
+    """Read the statuses of a settlement instruction, with reasons, from a sese.024."""
     return _statuses(_OF_INSTRUCTION, found)
 
 
 def of_cancellation(found: Any, _: object) -> list[dict[str, Any]]:
-    """How the wish to take it back stands."""
+    """Read the statuses of a cancellation request, with reasons, from a sese.027."""
     return _statuses(_OF_CANCELLATION, found)
 
 

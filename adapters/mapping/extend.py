@@ -1,4 +1,4 @@
-"""A mapping file that builds on another: the tables of both, as TOML has them, into one.
+"""Merges a mapping file with the base file that it `extends`, as TOML tables.
 
     leaves_out = ["573", "about"]   native or canonical places whose rules in the other file are not taken
     [[field]] at = "88"             changes the rule with the same `at` and `to`: what it names counts, the
@@ -24,11 +24,11 @@ LEAVES_OUT, IGNORES = "leaves_out", "ignores"
 
 
 class ExtensionError(ValueError):
-    """What a file says about the one it builds on does not fit that one."""
+    """A mapping file's overrides do not fit the base file that it extends."""
 
 
 def extended(base: Table, own: Table) -> Table:
-    """`base` with all that `own` says otherwise or besides. Raises ExtensionError."""
+    """Return the mapping table `base` with the overrides and additions of `own`. Raises ExtensionError."""
     classes = field_classes(str(base.get("format", "")))
     joined = _extended(base, own, classes, "")
     named = (base.get(IGNORES, []), own.get(IGNORES, []))

@@ -9,7 +9,7 @@ from adapters.mapping.rules import HERE, PARENT, GroupRule, Level, MappingFile
 
 @dataclass(frozen=True, slots=True)
 class FieldReader:
-    """One native place of one rule.
+    """One native field path that a mapping rule reads, with its groups and conditions.
 
     groups: those that the rule stands in, the outermost first. at: the place, counted from their entries.
     conditions: those of the rule. place: the names from the message down to the field, "78/742".

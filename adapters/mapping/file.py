@@ -1,4 +1,4 @@
-"""Loads a mapping file. What may stand in one: rules.py beside it, docs/integrators/mapping-reference.md."""
+"""Loads a mapping file. See rules.py and docs/integrators/mapping-reference.md for its contents."""
 
 import os
 from collections.abc import Iterator
@@ -26,9 +26,9 @@ class MappingError(YakujoError):
 
 
 def load_mapping(path: Path, shipped: Path | None = None) -> MappingFile:
-    """The mapping in `path`. Raises MappingError where it cannot be read or contradicts itself.
+    """Load and validate a mapping file. Raises MappingError if it is unreadable or invalid.
 
-    shipped: the folder in which a file is looked for that `path` builds on and that is not beside it.
+    shipped: the folder searched for a base file that is not beside `path`.
     """
     mapping, found = checked_mapping(path, shipped)
     if mapping is None or found:
@@ -37,9 +37,9 @@ def load_mapping(path: Path, shipped: Path | None = None) -> MappingFile:
 
 
 def checked_mapping(path: Path, shipped: Path | None = None) -> tuple[MappingFile | None, list[Mistake]]:
-    """The mapping in `path` as far as it can be understood, and all that is wrong with it.
+    """Load as much of a mapping file as is valid, and return it with all errors found.
 
-    Raises MappingError where the file cannot be read at all.
+    Raises MappingError if the file cannot be read at all.
     """
     mapping, found, unfilled = understood(_table(path, shipped, _DEPTH_MAX))
     if mapping is not None:
@@ -48,7 +48,7 @@ def checked_mapping(path: Path, shipped: Path | None = None) -> tuple[MappingFil
 
 
 def _table(path: Path, shipped: Path | None, depth: int) -> dict[str, Any]:
-    """What a file says, together with those that it builds on."""
+    """Load a mapping's TOML table, merged with the files that it extends."""
     try:
         own = toml_of(path.read_bytes())
     except OSError as error:

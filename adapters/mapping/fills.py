@@ -1,4 +1,4 @@
-"""How a notice of execution tells one fill from the whole of its order."""
+"""Distinguishes a partial fill from the execution notice for a whole order."""
 
 from decimal import Decimal, InvalidOperation
 from functools import cached_property
@@ -10,10 +10,10 @@ NOTHING = Decimal(0)
 
 
 class FillsRule(Rule):
-    """The native places of an order's quantities. What is no quantity counts as none.
+    """The native paths of an order's quantities, to detect partial fills. Non-numbers count as zero.
 
-    done: what the message tells of. ordered, before, left: the order's whole quantity, what was executed
-    before this message, and what is still on order.
+    done: the quantity in this message. ordered, before, left: the order's total, the quantity executed before
+    this message, and the quantity still open.
     """
 
     done: Place
@@ -27,10 +27,10 @@ class FillsRule(Rule):
         return tuple(getter(parse_path(place)) for place in places)
 
     def is_fill(self, native: Tree) -> bool:
-        """Whether a message tells of a part of its order.
+        """Return whether a message reports only part of its order.
 
-        Something is left; or what was done before comes on top. Some senders count this message in `before`:
-        then the two are more than was ordered.
+        It does if a quantity is still open or was executed earlier. Some senders include this message in
+        `before`: the two then exceed the order.
         """
         done, ordered, before, left = (_quantity(get(native)) for get in self._getters)
         return left > NOTHING or (before > NOTHING and before + done <= ordered)

@@ -1,6 +1,6 @@
-"""Remarks as the canonical layout takes them: a slip in a remark costs nobody a trade.
+"""Cleans up free-text remarks, so that a bad remark never causes a trade to be rejected.
 
-The client's own bytes stay in the store as they came.
+The client's original bytes stay unchanged in the store.
 """
 
 import re
@@ -15,7 +15,7 @@ _CUT = "..."
 
 
 def readable(remark: str) -> str:
-    """`remark` without what only a screen would obey; what is too long is cut with a mark."""
+    """Strip control and invisible characters from a remark, and truncate it with "..." if too long."""
     if _NO_TEXT.search(remark):
         remark = _guessed(remark)
     text = _CONTROL.sub(" ", _LINE_END.sub("\n", remark))

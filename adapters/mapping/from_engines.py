@@ -1,4 +1,4 @@
-"""What systems write otherwise than the layout has it: prices and money with all digits, times of FIX."""
+"""Normalizes machine-written values: floating-point noise in prices and amounts, and FIX times."""
 
 import re
 from decimal import Decimal
@@ -12,9 +12,9 @@ _FIX_TIME = re.compile(r"^([0-9]{4})([0-9]{2})([0-9]{2})-([0-9:.]+)$")
 
 
 def as_layout_has(kind: str, text: str, value: Decimal, currency: str) -> Decimal:
-    """A price with no more decimals than the layout has, and an amount without the rest of a binary fraction.
+    """Round a price to the canonical precision, or remove floating-point noise from an amount.
 
-    kind: "value" for a price. text: what was sent.
+    kind: "value" for a price. text: the number as it was sent.
     """
     if len(text) <= PRICE_DECIMALS_MAX or "." not in text:
         return value
@@ -35,5 +35,5 @@ def _without_binary_rest(amount: Decimal, currency: str) -> Decimal:
 
 
 def iso_time(text: str) -> str | None:
-    """A time of FIX, which is in UTC, as ISO 8601 has it; None for another text."""
+    """Convert a FIX UTC timestamp to ISO 8601; None for any other text."""
     return _FIX_TIME.sub(r"\1-\2-\3T\4Z", text) if _FIX_TIME.match(text) else None

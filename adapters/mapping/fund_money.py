@@ -1,4 +1,4 @@
-"""What a message about one fund tells of its money that follows from the figures."""
+"""Converters that derive amounts and the payment direction for a single-fund message."""
 
 from decimal import Decimal
 from typing import Any
@@ -9,7 +9,7 @@ from canonical.trade import FundFigures, Side
 
 
 def gross(value: Any, _: object) -> str:
-    """The gross amount of a confirmation of one fund: as given, else its net amount less its charges.
+    """Format a single-fund confirmation's gross amount: as given, else derived from net and charges.
 
     The inverse of the net amount's definition (FIX 154), so it is exact. A buy's net holds the charges, a
     sell's lacks them; accrued interest is in both.
@@ -25,20 +25,20 @@ def gross(value: Any, _: object) -> str:
 
 
 def gross_above_zero(value: Any, _: object) -> str | None:
-    """The same, for formats that know no other: a wrong net amount may be less than its charges."""
+    """Format a fund's gross amount; None if a wrong net amount makes it negative."""
     text = gross(value, None)
     return None if text.startswith("-") else text
 
 
 def size(value: Any, _: object) -> str:
-    """Money without its sign; `flow` tells that."""
+    """Format an amount of money without its sign; the direction is written separately."""
     return plain(abs(value["amount"]))
 
 
 def flow(value: Any, _: object) -> str:
-    """Whether a fund pays its net amount or receives it: after a small sale it may pay.
+    """Return "pays" or "receives" for a fund's net amount: after a small sale the fund may pay.
 
-    Of a settlement instruction: whether the firm that instructs does.
+    For a settlement instruction, the direction is that of the instructing firm.
     """
     if "movement" in value:
         buys, net = value["movement"] == Movement.RECEIVE, value["net"]

@@ -1,4 +1,4 @@
-"""The texts of rejections: what the canonical layout finds wrong, told at the client's own fields."""
+"""Reports violations of the canonical model at the client's own fields, for rejections."""
 
 from collections.abc import Iterator
 from datetime import date
@@ -19,7 +19,7 @@ from canonical.problems import Problem, Rule, shortened
 from canonical.trade import Allocation, BlockFigures, FundFigures, Side, assert_adds_up, assert_distinct
 
 Fault = tuple[str, Rule, str]
-"""A canonical place, the rule broken there, and the sentence that says what to do."""
+"""A canonical path, the rule violated there, and the message for the client."""
 
 # Which rule a failed constraint of the layout stands for; what is not here is a malformed value.
 _RULES = {
@@ -51,7 +51,7 @@ _NEGATIVE_ACCRUED = (
 
 
 def faults_of(kind: Kind, document: Tree) -> Iterator[Fault]:
-    """Everything in `document` that the layout of `kind` refuses."""
+    """Yield every violation of the canonical model of `kind` in a mapped document."""
     try:
         CLASSES[kind].model_validate(document)
     except ValidationError as error:
@@ -68,7 +68,7 @@ def faults_of(kind: Kind, document: Tree) -> Iterator[Fault]:
 
 
 def _odd_one(document: Tree, place: str) -> str:
-    """Of a fund's amounts that are not in one currency, the one that is not in that of the price."""
+    """Return the path of the fund amount whose currency differs from that of the price."""
     name, _, rest = place.partition("/")
     number = rest.partition("/")[0]
     if name != "funds" or not number.isdecimal():
@@ -82,7 +82,7 @@ def _odd_one(document: Tree, place: str) -> str:
 
 
 def fault_of(fault: Any) -> Fault:
-    """What pydantic found, as a fault."""
+    """Convert one pydantic error to a tuple of canonical path, violated rule and message."""
     rule = _rule(fault["type"])
     parts = [str(part) for part in fault["loc"]]
     if parts[-2:] == ["accrued", "amount"] and fault["msg"] == "must not be negative":
@@ -102,7 +102,7 @@ def _within(rule: Rule, parts: list[str]) -> list[str]:
 
 
 def _between(kind: Kind, document: Tree) -> Iterator[Fault]:
-    """What is wrong between sound parts: dates, sums, accounts given twice, net amounts."""
+    """Yield cross-field errors among valid parts: dates, sums, duplicate accounts, net amounts."""
     fields = CLASSES[kind].model_fields
     if "terms" in fields:
         yield from _dates(document.get("terms", {}))
@@ -168,7 +168,7 @@ def _net(place: str, fund: FundFigures, side: Side) -> Iterator[Fault]:
 
 
 def problem_at(mapping: MappingFile, reading: MessageReading, place: str, rule: Rule, text: str) -> Problem:
-    """The problem for a fault at a canonical place, in the words of the sender."""
+    """Build the Problem for an error at a canonical path, naming the sender's own field and value."""
     origin = _origin(reading.places or {}, place.split("/"))
     if origin is None:
         native, advice = _would_stand(mapping, place)
@@ -185,9 +185,9 @@ def problem_at(mapping: MappingFile, reading: MessageReading, place: str, rule: 
 
 
 def _origin(places: dict[str, ValueOrigin], parts: list[str]) -> ValueOrigin | None:
-    """Where a canonical place came from: its own, that of what it is part of, or of the first thing in it.
+    """Find the native origin of a canonical path: its own, a parent's, or its first child's.
 
-    What the caller knew beside the bytes, "@sender", is nothing that the sender wrote.
+    Context values such as "@sender" are skipped, since the sender did not write them.
     """
     for length in range(len(parts), 0, -1):
         origin = places.get("/".join(parts[:length]))

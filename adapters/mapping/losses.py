@@ -1,8 +1,7 @@
-"""What a format could not say of an answer or a copy: told in a trace, for nobody else misses it.
+"""Finds the content that a format cannot carry in an answer or copy, for display in a trace.
 
-references that stand there by another name, or not at all
-texts with other characters, or cut
-what a mapping itself says of a code that tells less: a constant at "@lost"
+references that stand there by another name, or not at all texts with other characters, or cut what a mapping
+itself says of a code that tells less: a constant at "@lost"
 """
 
 import unicodedata
@@ -25,7 +24,7 @@ _OWN_NAMES = ("id", "@part", "@copy")  # of what is sent, which nobody knows by 
 def losses(
     mapping: MappingFile, value: Canonical, beside: ReadOnly[str, Any], codec: Format
 ) -> Iterator[tuple[str, str, str]]:
-    """The field, what was to stand there, and what became of it."""
+    """Yield (field, intended value, explanation) for content lost or altered by writing `value`."""
     told, whole = (
         write(each, value, {**beside, LOST: "Y"}) for each in (mapping, _with_whole_names(mapping))
     )

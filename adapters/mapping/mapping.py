@@ -1,9 +1,7 @@
-"""Joins native fields and canonical messages, both ways, as a mapping file says.
+"""Translates between native and canonical messages according to a mapping file.
 
-    read:  Decoded  -> Read: the canonical messages, or all problems, in the client's own words
-    write: a canonical object -> one Decoded per native message
-
-Problems of the canonical layout are told at the native field that they come from.
+`read` turns native messages into canonical ones, or into problems. `write` does the reverse. Violations of
+the canonical model are reported at the native field that caused them.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -61,11 +59,11 @@ RAW = "@raw"  # the digest of the raw bytes: a reference for messages that have 
 _SHARED = frozenset(("block", "broker", "investor", "links", "terms"))
 
 Complete = Callable[[Tree], Sequence[Problem]]
-"""Adds to a document of canonical values. Gives what it finds wrong, with canonical places as the fields."""
+"""A callback that fills in missing canonical values and returns problems at canonical paths."""
 
 
 def LEFT(_: Tree) -> Sequence[Problem]:  # noqa: N802 - it is one value
-    """Adds nothing."""
+    """Leave a document unchanged: the default callback for completing a mapped document."""
     return ()
 
 
@@ -78,11 +76,10 @@ _REFERENCE: TypeAdapter[str] = TypeAdapter(Reference)
 
 @dataclass(frozen=True, slots=True)
 class Read:
-    """What a native message says: messages, or the problems for which it is refused.
+    """The canonical messages read from a native message, or the problems that reject it.
 
-    Neither messages nor problems: it says nothing that belongs on the ledger, such as a partial fill.
-    reference, trade_date: as far as they could be read; empty or None where they could not.
-    kinds: what it says or would have said. document: what could be read of it, by canonical names.
+    With neither, the message has nothing for the ledger, as with a partial fill. reference, trade_date: empty
+    or None if unreadable. kinds: the message kinds, even if rejected. document: the canonical values read.
     """
 
     messages: tuple[Message, ...]
@@ -101,10 +98,10 @@ def read(
     *,
     head: Decoded | None = None,
 ) -> Read:
-    """Read what one native message says, or several together, the head first.
+    """Map one native message, or the parts of one with the head first, to canonical messages.
 
-    complete: adds to the document what its sender has left out and what follows from the rest.
-    head: the message that decides what is said, where `parts` is only one of those that belong to it.
+    complete: fills in values that the sender omitted and that follow from the rest. head: the message that
+    decides the message kinds, if `parts` holds only one of its parts.
     """
     parts = [with_values(mapping, part) for part in parts]
     head = with_values(mapping, head) if head else None
@@ -166,7 +163,7 @@ def _drop_notes(rules: Level, tree: Tree) -> None:
 def located(
     mapping: MappingFile, parts: Sequence[Decoded], given: Given, problems: Sequence[Problem]
 ) -> tuple[Problem, ...]:
-    """Problems that were found at canonical places after reading, told at the fields of the sender."""
+    """Restate problems found later at canonical paths in terms of the sender's native fields."""
     if not problems:  # to map a message with its places takes ten times as long as to read it
         return ()
     parts = [with_values(mapping, part) for part in parts]
@@ -181,7 +178,7 @@ def _wanted(says: Sequence[SaysRule]) -> frozenset[str]:
 
 
 def _messages(says: Sequence[SaysRule], document: Tree) -> tuple[Message, ...]:
-    """All that is said, if all of it is sound; else nothing."""
+    """Build all declared canonical messages; none if any is invalid."""
     messages: list[Message] = []
     try:
         for rule in says:
@@ -217,7 +214,7 @@ def _about(kind: Kind, document: Tree) -> Tree:
 
 
 def reference_in(document: Tree) -> str:
-    """What a message calls itself, if that is sound; else nothing."""
+    """Return the reference of a mapped document; empty if it is missing or invalid."""
     try:
         return _REFERENCE.validate_python(document.get("reference"))
     except ValidationError:
@@ -232,7 +229,7 @@ def _trade_date(document: Tree) -> date | None:
 def _problems(
     mapping: MappingFile, kinds: Sequence[Kind], reading: MessageReading, parts: Sequence[Decoded]
 ) -> tuple[Problem, ...]:
-    """All that is wrong, in the order of the rules, each thing once."""
+    """Collect all problems in rule order, without duplicates."""
     found = [problem for problem in reading.problems if matters(problem, reading.wanted)]
     unsaid = () if kinds else tuple(_nothing_said(mapping, parts[0]))
     found += unsaid
@@ -248,7 +245,7 @@ def _problems(
 
 
 def _in_usual_currency(mapping: MappingFile, problems: Sequence[Problem], head: Decoded) -> list[Problem]:
-    """The same, with the cause where a message names no currency and its amounts have too many decimals."""
+    """Add to decimal errors the hint that the message omits its currency, where it does."""
     usual, at = mapping.currency.default, mapping.currency.at
     if not usual or not at or mapping.currency.get(head.fields):
         return list(problems)
@@ -262,10 +259,10 @@ def _in_usual_currency(mapping: MappingFile, problems: Sequence[Problem], head: 
 
 
 def _once(problems: Iterable[Problem], head: Decoded) -> Iterable[Problem]:
-    """Without those that break the same rule at the same place as one before.
+    """Drop problems that repeat the rule and field of an earlier one.
 
-    Rows of a file are told apart by their lines; elsewhere a format may give the line of the very element,
-    and a mapping that of its message, for the same place.
+    Lines count only for the rows of a file. Elsewhere a format may give an element's line, and a mapping its
+    message's line, for the same field.
     """
     has_rows = LINE in head.fields
     unlike: dict[tuple[int | None, str, Rule], Problem] = {}
@@ -281,7 +278,7 @@ _STEPS = str.maketrans({"[": "/", "]": None, ".": "/"})  # "funds[0].net" is "fu
 def _layout_problems(
     mapping: MappingFile, kind: Kind, reading: MessageReading, known: Sequence[Problem]
 ) -> Iterator[Problem]:
-    """What the layout refuses and no known problem explains: what was unreadable is then missing too."""
+    """Yield the violations of the canonical model that no known problem explains."""
     broken = {each.path.translate(_STEPS) for each in known if each.path}
     holding = {holder for place in broken for holder in _holders(place)}
     fields = CLASSES[kind].model_fields
@@ -313,9 +310,9 @@ def _holders(place: str) -> Iterator[str]:
 
 
 def _nothing_said(mapping: MappingFile, head: Decoded) -> Iterator[Problem]:
-    """The conditions of what the mapping mainly says that do not hold, as what to send instead.
+    """Yield a problem for each unmet condition of the mapping's main message kind.
 
-    A value that goes with another thing to say is not wrong by itself: it is told where nothing else is.
+    A value that is valid for another kind is reported only if nothing else is wrong.
     """
     if not mapping.says:
         text = f"nothing is read from {mapping.message}, which is only sent to you: send it no more"

@@ -45,7 +45,7 @@ def unread_material_fields(
     given: Given,
     known: Sequence[Problem] = (),
 ) -> list[Problem]:
-    """List the problems with material fields in native messages that together say `kinds`.
+    """List a rejection for each field that affects the trade but that the mapping does not read.
 
     known: the problems that the mapping's own rules have found. Their topics are not reported again.
     """

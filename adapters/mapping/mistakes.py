@@ -1,6 +1,6 @@
-"""All mistakes of a mapping file at once: each with its rule, its line, and what to write instead.
+"""Collects all errors in a mapping file at once, each with its rule, line and correction.
 
-What is misspelt is read as it was meant, and a wrong rule is left out, so that the rest is checked too.
+Misspelt settings are corrected and invalid rules are skipped, so that the rest is checked too.
 """
 
 import re
@@ -48,9 +48,9 @@ _ROUNDS_MAX = 20  # a repaired file shows what was hidden behind the first mista
 
 @dataclass(frozen=True, slots=True)
 class Mistake:
-    """Something wrong in a mapping file. text: what, and what to write.
+    """One error in a mapping file. text: the problem and its correction.
 
-    at, to: the places of its rule; empty where it is about the file. key: its setting. line: in the file.
+    at, to: the paths of its rule; empty for a file-level error. key: the setting. line: in the file.
     """
 
     text: str
@@ -61,15 +61,15 @@ class Mistake:
 
     @property
     def told(self) -> str:
-        """It in one line, without its file."""
+        """The mapping error as one line, without the file's path."""
         where = f"line {self.line}" if self.line else ""
         return ": ".join(filter(None, (where, self.at, self.text)))
 
 
 def understood(tree: Table) -> tuple[MappingFile | None, list[Mistake], set[str]]:
-    """A mapping as far as it can be understood, what is wrong with it, and what rules left out would fill.
+    """Parse a mapping table, skipping invalid rules; the mapping is None if nothing is usable.
 
-    None where not even its frame can be.
+    Returns the mapping, the errors, and the canonical fields that the skipped rules would have filled.
     """
     found: list[Mistake] = []
     unfilled: set[str] = set()
@@ -88,7 +88,7 @@ def understood(tree: Table) -> tuple[MappingFile | None, list[Mistake], set[str]
 
 
 def close_to(word: str, known: Iterable[str]) -> str:
-    """The one of `known` that was probably meant; empty where none is like it."""
+    """Return the name in `known` that a misspelt `word` most likely means; empty if none is close."""
     names = sorted(known)
     ends = [name for name in names if name.rpartition("/")[2] == word.rpartition("/")[2]]
     return next(iter(ends if len(ends) == 1 else get_close_matches(word, names, 1, 0.7)), "")
@@ -220,7 +220,7 @@ def _at(tree: Any, location: Sequence[int | str]) -> Any:
 
 
 def with_lines(text: str, mistakes: Iterable[Mistake]) -> list[Mistake]:
-    """The mistakes with their lines in a file, as far as they stand in it, in their order there."""
+    """Add line numbers from the mapping file's text to its errors, and sort them by line."""
     mistakes = list(mistakes)
     tables = list(_tables(text)) if mistakes else []
     found = [replace(mistake, line=_line(mistake, tables)) for mistake in mistakes]

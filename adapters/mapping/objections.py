@@ -1,10 +1,6 @@
-"""What a format objects to, as a mapping takes it.
+"""Decides which of a format's own findings matter to a mapping.
 
-A mapping refuses for the fields that it needs. Everything else that the standard objects to is passed over:
-
-    doubted      doubts about the fields that the mapping reads: they refuse
-    explained    a refusal's problems in the format's words, which name the tag and what it may hold
-    passed_over  what was objected to and did not matter
+A mapping rejects a message only for fields that it needs. Other violations of the standard are ignored.
 """
 
 import re
@@ -26,7 +22,7 @@ _LATER = re.compile(r"([^/\[]+)\[(?!1\])\d+\]")  # an entry behind the first
 
 
 def doubted(mapping: MappingFile, decoded: Decoded) -> list[Problem]:
-    """The doubts that matter to `mapping`."""
+    """Return the problems about ambiguous fields that the mapping reads; these reject the message."""
     if not decoded.doubts:
         return []
     read, of_first = frozenset(_places_read(mapping)), _read_once(mapping)
@@ -39,10 +35,10 @@ def doubted(mapping: MappingFile, decoded: Decoded) -> list[Problem]:
 
 
 def explained(mapping: MappingFile, problems: Sequence[Problem], head: Decoded) -> list[Problem]:
-    """`problems` with the format's objection to the same field in the place of the mapping's words.
+    """Replace each mapping problem by the format's more precise error for the same field, if any.
 
-    These come first, in the order of the message. A field that is there and yet missing to the mapping has
-    another beside it that says what it is: of a code its kind. The objection is then to that one.
+    Replaced problems come first, in message order. If a field is present but the mapping misses it because of
+    a wrong qualifier beside it, the format's error for that qualifier is used.
     """
     said = head.objections
     objections = {_first(each.field): (at, each) for at, each in reversed([*enumerate(said)])}
@@ -65,7 +61,7 @@ def explained(mapping: MappingFile, problems: Sequence[Problem], head: Decoded) 
 
 
 def passed_over(mapping: MappingFile, decoded: Decoded) -> Sequence[Problem]:
-    """What the format doubts or objects to, without the fields that only the client and its mapping know."""
+    """List the format's findings that did not reject a message, except custom tags that are mapped."""
     read = frozenset(_places_read(mapping))
     doubts = [each for each in decoded.doubts if _bare(each.field) not in read]
     objections = (
@@ -85,7 +81,7 @@ def _bare(place: str) -> str:
 
 
 def _places_read(rules: Level, holder: str = "") -> Iterator[str]:
-    """The native places that reading looks at, and all that hold them. holder: of the rules, "78/"."""
+    """Yield the native paths that the rules read, and their parents. holder: their prefix, "78/"."""
     if isinstance(rules, MappingFile):
         yield from (
             place for says in rules.says for each in says.conditions for place in _holding(each.place)
@@ -102,7 +98,7 @@ def _places_read(rules: Level, holder: str = "") -> Iterator[str]:
 
 
 def _read_once(mapping: MappingFile) -> frozenset[str]:
-    """The groups of which the mapping needs the first entry alone: of orders."""
+    """Return the repeating groups of which the mapping needs only the first entry, such as orders."""
     needed = [rule for rule in mapping.field if rule.reads and rule.convert != "every"]
     places = [at for rule in needed for at in (*rule.at, *_looked_at(rule))]
     places += [group.at for group in mapping.group if group.reads and group.at != HERE]
@@ -129,7 +125,7 @@ def _holding(at: str) -> Iterator[str]:
 
 
 def _beside(rules: Level, holder: str = "") -> dict[str, tuple[str, ...]]:
-    """Native place -> the names beside it that say what it means."""
+    """Map each native path to the names of the qualifier fields beside it."""
     found = {
         _bare(holder + at): tuple(name for name in _looked_at(rule) if "/" not in name)
         for rule in rules.field

@@ -31,7 +31,7 @@ def write_mt_participant(found: list[Any], _: object) -> dict[str, str] | None:
 
 
 def write_mt_participant_account(found: list[Any], options: object) -> str | None:
-    """Write the account that stands with that field."""
+    """Write the account that accompanies a field 95R; None if either cannot be written."""
     account: str = found[0].get("account", "")
     return account if write_mt_participant(found, options) and _MT_PARTY.fullmatch(account) else None
 

@@ -1,4 +1,4 @@
-"""Several native messages that say one thing: their documents, joined into that of the head."""
+"""Merges the native messages of a multi-part submission into the document of its head."""
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
@@ -29,10 +29,10 @@ def gather(
     *,
     traced: bool = False,
 ) -> MessageReading:
-    """The document of one native message, or of several that say one thing together, the head first.
+    """Read one native message, or several parts with the head first, into one canonical document.
 
-    wanted: names of the canonical fields that matter. traced: note where each value came from; only then are
-    problems told at the right places.
+    wanted: the canonical fields that matter. traced: record each value's origin, which is needed to report
+    problems at the right fields.
     """
     stated = (mapping.currency.get(part.fields) for part in parts) if len(parts) > 1 else ()
     if currency := next((one for one in stated if isinstance(one, str) and one in MINOR_UNITS), None):
@@ -52,7 +52,7 @@ def gather(
 
 
 def is_head(rule: PartsRule, part: Decoded) -> bool:
-    """Whether a part is about the whole trade, and not about one fund."""
+    """Return whether a part of a multi-part message covers the whole trade rather than one fund."""
     node: object = part.fields
     for name in rule.head_lacks.split("/"):
         node = node.get(name) if isinstance(node, dict) else None
@@ -60,13 +60,13 @@ def is_head(rule: PartsRule, part: Decoded) -> bool:
 
 
 def is_head_of_several(rule: PartsRule, part: Decoded) -> bool:
-    """Whether a part is about the whole trade, and says that others are about its funds."""
+    """Return whether a message covers the whole trade and announces further parts for its funds."""
     count = first(part.fields, parse_path(rule.total)) if rule.total and rule.head_lacks else None
     return isinstance(count, str) and count.strip("0") != "" and is_head(rule, part)
 
 
 def own_reference(mapping: MappingFile, part: Decoded) -> str:
-    """What a part calls itself; empty where it does not."""
+    """Return the reference of one part of a multi-part message; empty if it has none."""
     for rule in mapping.field:
         if rule.reads and rule.to[0] == "reference" and all(c.holds(part.fields) for c in rule.conditions):
             found = rule.looked_up(part.fields)
@@ -75,7 +75,7 @@ def own_reference(mapping: MappingFile, part: Decoded) -> str:
 
 
 def blamed(problem: Problem) -> tuple[int, Problem]:
-    """The part, from 1, that a problem of the whole is about, and the problem as it is told of that part."""
+    """Return the number (from 1) of the part that a problem concerns, and the problem unprefixed."""
     found = _PART.match(problem.field)
     if found is None:
         return 1, problem
@@ -85,10 +85,10 @@ def blamed(problem: Problem) -> tuple[int, Problem]:
 def own_problems(
     rule: PartsRule, problems: Iterable[Problem], *, is_head: bool, knows_head: bool
 ) -> tuple[Problem, ...]:
-    """Those of a part's problems that no other part can be the reason for.
+    """Filter one part's problems to those that no other part of the message could resolve.
 
-    The head says nothing of what the others say, and they may leave out what only the head says.
-    knows_head: whether the others were read as what the head says; until then they may lack what it excuses.
+    The head omits the funds' fields, and the other parts may omit the head's. knows_head: the parts were read
+    as the kind that the head states; until then, missing fields are not held against them.
     """
 
     def is_own(problem: Problem) -> bool:
@@ -159,7 +159,7 @@ def _moved(path: str, shifts: dict[str, int]) -> str:
 
 
 def matters(problem: Problem, wanted: AbstractSet[str]) -> bool:
-    """Whether a wanted field is concerned: what a cancellation leaves out is no problem."""
+    """Return whether a problem concerns a wanted field; a cancellation, for example, needs few."""
     head = problem.path.partition(".")[0].partition("[")[0]
     return head in ("", HERE) or head in wanted
 

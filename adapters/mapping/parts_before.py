@@ -1,4 +1,4 @@
-"""Which part of a message that is replaced each part of its replacement takes the place of."""
+"""Pairs each allocation of a replacement message with the allocation that it replaces."""
 
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Sequence
@@ -9,10 +9,10 @@ Parts = Sequence[Allocation | FundFigures]
 
 
 def parts_before(now: Parts, before: Parts) -> list[int | None]:
-    """For each part the number of the earlier one, from 0; None where its fund is new, or has one more.
+    """Return for each new allocation the index of the one that it replaces; None if it is an addition.
 
-    A fund may stand at several prices (FIX 366). Each of its parts takes the place of that at its own price,
-    and what is left of them goes in order.
+    A fund may appear at several prices (FIX 366). Allocations at the same price are paired first, and the
+    rest in order.
     """
     found: dict[int, int] = {}
     left = dict(enumerate(before))

@@ -1,4 +1,4 @@
-"""Paths into trees of names: how a mapping says where a field stands, on the native and the canonical side.
+"""The path syntax with which mappings address native and canonical fields.
 
     54                          a name
     TradDtls/Sd                 a name in a part
@@ -30,14 +30,14 @@ _EXCLUDING = re.compile(r"\[[^\]=!]+!=[^\]]*\]")
 
 @dataclass(frozen=True, slots=True)
 class Test:
-    """What an entry of a list must hold. names: from the entry to the text."""
+    """A filter in a path, such as `452=1`, that selects list entries. names: the path in an entry."""
 
     names: tuple[str, ...]
     equal: bool
     value: str
 
     def holds(self, entry: Tree) -> bool:
-        """Whether `entry` passes. A name that is not there equals nothing."""
+        """Return whether `entry` passes the filter. A missing field equals no value."""
         found: Any = entry
         for name in self.names:
             if not isinstance(found, dict):
@@ -47,11 +47,11 @@ class Test:
 
     @property
     def plain(self) -> bool:
-        """Whether one name has to have a value."""
+        """Whether the filter is a simple equality test on a direct field of the entry."""
         return self.equal and len(self.names) == 1
 
     def passed(self, entries: Sequence[Any]) -> list[Any]:
-        """Those of `entries` that pass."""
+        """Return the entries that pass the filter."""
         if len(self.names) > 1:
             return [entry for entry in entries if self.holds(entry)]
         value, equal = self.value, self.equal
@@ -61,9 +61,9 @@ class Test:
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One name of a path, with what chooses among the entries of a list.
+    """One segment of a field path: a name, with an optional index or entry filters.
 
-    chooses: whether it means an entry of a list rather than what stands under its name.
+    chooses: whether it has an index or filter, and so selects list entries.
     """
 
     name: str
@@ -75,7 +75,7 @@ class Step:
         object.__setattr__(self, "chooses", self.index is not None or bool(self.tests))
 
     def entries(self, value: Any) -> Sequence[Any]:
-        """The entries of `value`, what stands under the name, that this step means."""
+        """Return the entries of `value`, the content under this name, that the segment selects."""
         if not isinstance(value, _LISTS):
             return (value,) if value is not None and self.index in (None, 0) and not self.tests else ()
         found: Sequence[Any] = value
@@ -86,7 +86,7 @@ class Step:
         return found
 
     def chosen(self, value: Any) -> Iterator[Found]:
-        """The same with their places: "453[2]"."""
+        """Yield each selected entry with its concrete path, such as "453[2]"."""
         if not isinstance(value, _LISTS):
             yield from ((self.name, entry) for entry in self.entries(value))
             return
@@ -103,14 +103,14 @@ PRESENT = "*"  # anything stands there
 
 @dataclass(frozen=True, slots=True)
 class PlaceCondition:
-    """What must stand at a place: one of `values`, ABSENT and PRESENT among them."""
+    """A condition that a field has one of `values`, which may include ABSENT and PRESENT."""
 
     place: str
     get: "Getter"
     values: frozenset[str]
 
     def holds(self, tree: Tree) -> bool:
-        """Whether `tree` fulfils it. Amounts count by value: 0.00 is 0."""
+        """Return whether `tree` meets the condition. Trailing zero decimals are ignored: 0.00 is 0."""
         found = self.get(tree)
         if found is None:
             return ABSENT in self.values
@@ -130,7 +130,7 @@ def _without_zeros(text: str) -> str:
 
 
 def conditions_of(table: dict[str, tuple[str, ...]]) -> tuple[PlaceCondition, ...]:
-    """The conditions that a mapping writes as { place = [values] }. ValueError where one is no place."""
+    """Parse a mapping's `{ path = [values] }` table. Raises ValueError for an invalid path."""
     return tuple(
         PlaceCondition(place, getter(parse_path(place)), frozenset(values)) for place, values in table.items()
     )
@@ -138,7 +138,7 @@ def conditions_of(table: dict[str, tuple[str, ...]]) -> tuple[PlaceCondition, ..
 
 @lru_cache(maxsize=4096)
 def parse_path(text: str) -> Path:
-    """The steps of `text`. Raises ValueError where it is no path."""
+    """Parse a field path such as "453[452=1]/448" into segments. Raises ValueError."""
     steps, end = [], 0
     for match in _STEP.finditer(text):
         if match.start() != end:
@@ -162,7 +162,7 @@ def _step(name: str, chooser: str | None) -> Step:
 
 
 def find(tree: Tree, path: Path) -> Iterator[Found]:
-    """Every value that `path` leads to, in order."""
+    """Yield every value at `path` in a field tree, in order, each after its concrete path."""
     step, rest = path[0], path[1:]
     for place, value in step.chosen(tree.get(step.name)):
         if not rest:
@@ -173,7 +173,7 @@ def find(tree: Tree, path: Path) -> Iterator[Found]:
 
 
 def replaced(tree: Tree, path: Path, old: str, new: str) -> Tree:
-    """A copy of `tree` in which each text `old` that the names of `path` lead to is `new`."""
+    """Return a copy of `tree` with each text `old` at `path` replaced by `new`, ignoring filters."""
     step, rest = path[0], path[1:]
 
     def inside(value: Any) -> Any:
@@ -187,7 +187,7 @@ def replaced(tree: Tree, path: Path, old: str, new: str) -> Tree:
 
 
 def without_exclusions(place: str) -> str:
-    """A place as its sender knows it: which entries a mapping passes over says nothing to anybody else."""
+    """Remove the `[name!=value]` filters from a path: they mean nothing to a message's sender."""
     return _EXCLUDING.sub("", place) if "!=" in place else place
 
 
@@ -195,12 +195,12 @@ Getter = Callable[[Tree], Any]
 
 
 def first(tree: Tree, path: Path) -> Any:
-    """The first value that `path` leads to; None where it leads nowhere."""
+    """Return the first value at `path` in a field tree; None if there is none."""
     return getter(path)(tree)
 
 
 def getter(path: Path) -> Getter:
-    """What `first` does with one path, made ready to be done often."""
+    """Compile a path into a function that returns the first value at that path in a field tree."""
     if len(path) == 1 and not path[0].chooses:
         return _plain_getter(path[0].name)
     found = _getter(path)
@@ -210,7 +210,7 @@ def getter(path: Path) -> Getter:
 
 
 def all_getter(path: Path) -> Callable[[Tree], list[Any]]:
-    """What gives all that a native place holds."""
+    """Compile a path into a function that returns all values at that path in a field tree."""
     step, rest = path[0], path[1:]
     name, below = step.name, all_getter(rest) if rest else None
 
@@ -227,7 +227,7 @@ def all_getter(path: Path) -> Callable[[Tree], list[Any]]:
 
 
 def _plain_getter(name: str) -> Getter:
-    """The same for a name alone, as most are."""
+    """Build the getter for a single name, the most common path."""
 
     def get(tree: Tree) -> Any:
         value = tree.get(name)
@@ -239,7 +239,7 @@ def _plain_getter(name: str) -> Getter:
 
 
 def _deep_getter(parts: list[str], last: str, in_lists: Getter) -> Getter:
-    """The same for TradDtls/Sd: through parts alone, as most are. in_lists: where a list is on the way."""
+    """Build the getter for nested names, such as TradDtls/Sd. in_lists: the fallback for lists."""
 
     def get(tree: Tree) -> Any:
         part: Any = tree
@@ -276,7 +276,7 @@ def _getter(path: Path) -> Getter:
 
 
 def _chosen_getter(name: str, tests: list[tuple[str, str]], below: Getter) -> Getter:
-    """The same for 453[452=1,447=D]/448: of the entries in which names have these values."""
+    """Build the getter for a path with equality filters, such as 453[452=1,447=D]/448."""
     (first_key, first_value), *others = tests
 
     def get(tree: Tree) -> Any:
@@ -309,7 +309,7 @@ def _first_in(entries: Sequence[Any], below: Getter | None) -> Any:
 
 
 def holder(path: Path) -> Getter:
-    """What finds the part that holds the last name of `path`: the tree itself where there is no other."""
+    """Compile a path into a function that returns the subtree containing its last segment."""
     return getter(path[:-1]) if len(path) > 1 else lambda tree: tree
 
 
@@ -317,7 +317,7 @@ Setter = Callable[[Tree, Any], object]
 
 
 def setter(path: Path) -> Setter:
-    """What `put` does with one path, made ready to be done often."""
+    """Compile a path into a function that sets a value at that path in a field tree."""
     if path[-1].chooses or any(step.tests for step in path):
         found = _is_in_chosen(path)
         return _chosen_setter(*found) if found else lambda tree, value: put(tree, path, value)
@@ -351,7 +351,7 @@ def _is_in_chosen(path: Path) -> tuple[str, str, str, str] | None:
 
 
 def _chosen_setter(name: str, key: str, chosen: str, last: str) -> Setter:
-    """The same for links[kind=common]/value."""
+    """Build the setter for a path such as links[kind=common]/value."""
 
     def set_in(tree: Tree, value: Any) -> None:
         entries = tree.setdefault(name, [])
@@ -365,7 +365,7 @@ def _chosen_setter(name: str, key: str, chosen: str, last: str) -> Setter:
 
 
 def _plain_setter(name: str) -> Setter:
-    """The same for a name alone."""
+    """Build the setter for a single name."""
 
     def set_in(tree: Tree, value: Any) -> None:
         tree[name] = value
@@ -374,7 +374,7 @@ def _plain_setter(name: str) -> Setter:
 
 
 def _part_setter(part: str, name: str) -> Setter:
-    """The same for a name in a part, as most are."""
+    """Build the setter for a name one level down."""
 
     def set_in(tree: Tree, value: Any) -> None:
         if part in tree:

@@ -1,4 +1,4 @@
-"""What rules of a mapping file have in common: their places, and the conditions under which they hold."""
+"""Base classes of mapping rules, with their path types and conditions."""
 
 from functools import cached_property
 from typing import Annotated, Any
@@ -9,7 +9,7 @@ from adapters.mapping.paths import PlaceCondition, conditions_of, parse_path
 
 
 class Rule(BaseModel):
-    """Base of what stands in a mapping file."""
+    """Base class of the tables in a mapping file: immutable, and strict about unknown keys."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -33,25 +33,25 @@ Conditions = dict[Place, tuple[str, ...]]
 
 
 class OnReading(Rule):
-    """A rule that reads under conditions.
+    """Base class of mapping rules that apply conditionally when reading.
 
-    when: a native place and the values that may stand there; "" is nothing, "*" anything.
+    when: native paths and their allowed values; "" means absent, "*" any value.
     """
 
     when: Conditions = {}
 
     @cached_property
     def conditions(self) -> tuple[PlaceCondition, ...]:
-        """`when`, parsed."""
+        """The parsed `when` conditions, which a native message must meet for the rule to be read."""
         return conditions_of(self.when)
 
 
 class OnWriting(Rule):
-    """A rule that writes under conditions. where: the same as `when`, of canonical places."""
+    """Base class of rules that apply conditionally when writing. where: canonical paths and values."""
 
     where: Conditions = {}
 
     @cached_property
     def write_conditions(self) -> tuple[PlaceCondition, ...]:
-        """`where`, parsed."""
+        """The parsed `where` conditions, which a canonical object must meet to be written."""
         return conditions_of(self.where)

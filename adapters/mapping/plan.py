@@ -1,7 +1,7 @@
-"""What a mapping has to do in messages of one shape: of what stands in them, whatever it says.
+"""Precomputes the reading steps of a mapping for each message shape (structure without values).
 
-Messages of one client have few shapes. For each, the rules that would find nothing are left out, and the
-others know where their values stand. A rule that depends on more than the shape looks for itself.
+A client's messages have few shapes. For each, rules that would find nothing are dropped and the others get
+direct accessors. A rule that depends on more than the shape does its own lookup.
 """
 
 from collections.abc import Mapping, Sequence
@@ -30,7 +30,7 @@ Chain: TypeAlias = tuple[str | int, ...]
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """The steps of one level, and its groups; those without a plan look for their entries."""
+    """The precomputed reading steps and groups for one message shape; a group's plan may be None."""
 
     steps: tuple[Step, ...]
     groups: tuple[tuple[GroupRule, "GroupPlan | None"], ...]
@@ -38,14 +38,14 @@ class Plan:
 
 @dataclass(frozen=True, slots=True)
 class GroupPlan:
-    """What a group asks for before, and where its entries stand, each with what there is to do."""
+    """The precomputed reading of a repeating group: its conditions, and a getter and plan per entry."""
 
     tests: tuple[Test, ...]
     entries: tuple[tuple[Getter, Plan], ...]
 
 
 def shape_of(tree: Mapping[str, Any], choosing: AbstractSet[str]) -> Shape:
-    """The shape of a part. choosing: the names whose texts belong to it."""
+    """Return a hashable key for a field tree's structure. choosing: names whose values are included."""
     return tuple(
         [
             (name, value if not value or name in choosing else None)
@@ -65,7 +65,7 @@ def _shape_within(value: Any, choosing: AbstractSet[str]) -> Shape:
 
 
 def plan_of(level: Level, shape: Shape) -> Plan:
-    """What `level` has to do in a tree of this shape."""
+    """Build the reading plan of a level's rules for field trees of this shape."""
     rules = (rule for rule in level.field if rule.reads)
     steps = [_step(rule, step, shape) for rule, (_, step) in zip(rules, compile_steps(level), strict=True)]
     groups = [
@@ -80,7 +80,7 @@ def plan_of(level: Level, shape: Shape) -> Plan:
 
 
 def _group_plan(group: GroupRule, shape: Shape) -> GroupPlan | None:
-    """None where the group has to look for itself."""
+    """Build a group's plan; None if the group must find its entries at run time."""
     chains = [()] if group.at == HERE else _chains(group.at_path, shape)
     if chains is None or group.reads_parent or (group.required and not chains):
         return None
@@ -96,7 +96,7 @@ def _is_part(shape: Shape) -> bool:
 
 
 def _chains(path: Path, shape: Shape) -> list[Chain] | None:
-    """All that `path` leads to; None where that depends on what stands on the way."""
+    """Return the key chains that `path` leads to; None if that depends on field values."""
     if not path:
         return [()]
     if shape == ANY or path[0].name == PARENT:
@@ -118,7 +118,7 @@ _NOTHING = object()
 
 
 def _chosen(step: PathStep, below: Shape) -> list[tuple[Chain, Shape]] | None:
-    """What a step means of what stands under its name; None where texts decide."""
+    """Return the entries that a path segment selects in a shape; None if values decide."""
     if below == ANY:
         return None
     if not (isinstance(below, tuple) and below[:1] == (ENTRIES,)):
@@ -189,7 +189,7 @@ def _test(condition: PlaceCondition, shape: Shape) -> Test:
 
 
 def _step(rule: FieldRule, step: Step, shape: Shape) -> Step | None:
-    """What a rule has to do; None for nothing. step: what it does in any message."""
+    """Return a rule's step for this shape, or None if it has no work. step: its general step."""
     if not _may_hold(rule.conditions, shape):
         return None
     found = [_chains(path, shape) for path in rule.at_paths]
@@ -245,6 +245,6 @@ def _follower(chain: Chain) -> Getter:
 
 
 def _all_getter(places: Sequence[Sequence[Chain]]) -> Getter:
-    """What gives a list for each native place, of all that stands there."""
+    """Build a getter that returns, for each native path, the list of all its values."""
     followers = [[_follower(chain) for chain in chains] for chains in places]
     return lambda tree: [[follow(tree) for follow in each] for each in followers]

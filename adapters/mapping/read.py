@@ -1,8 +1,8 @@
-"""The first half of reading: native fields into one document of canonical values, as the rules say.
+"""Applies a mapping's rules to native fields, producing one document of canonical values.
 
-A document is what all canonical messages of one native message are made of: a tree with the names of their
-fields. Most messages are sound, so they are read without noting where each value came from. A message with
-a problem is read once more, traced, and its problems are told at the native fields.
+A document is a tree of canonical field names, from which the canonical messages are built. Most messages are
+valid and are read without recording origins. A message with a problem is read again, traced, so that its
+problems can be reported at the native fields.
 """
 
 from collections.abc import Iterable
@@ -28,12 +28,12 @@ LINE = "@line"
 FIELD_CHARACTERS_MAX = 256  # of Problem.field
 
 Given = ReadOnly[str, str]
-"""What the caller knows beside the bytes, under names with an "@"."""
+"""Context that the caller supplies besides the message, under names that begin with "@"."""
 
 
 @dataclass(frozen=True, slots=True)
 class ValueOrigin:
-    """Where a canonical value came from: the place as the sender knows it, and the text."""
+    """The native field, text and line from which a canonical value was read."""
 
     field: str
     text: str
@@ -42,10 +42,10 @@ class ValueOrigin:
 
 @dataclass(slots=True)
 class MessageReading:
-    """A native message while it is read.
+    """The state of mapping one native message: the document so far, and its problems.
 
-    wanted: names of the canonical fields that matter. line: where the message starts, where there are lines.
-    places: canonical place to origin; None where nobody asks.
+    wanted: the canonical fields that matter. line: where the message starts, if it has lines. places: the
+    origin of each canonical path; None unless traced.
     """
 
     wanted: AbstractSet[str]
@@ -58,7 +58,7 @@ class MessageReading:
     def note(
         self, scope: "Scope", native: str, canonical: str, rule: Rule, text: str, *, value: str = ""
     ) -> None:
-        """Add a problem at a native place of `scope`."""
+        """Add a problem for the native field at a path relative to `scope`."""
         problem = build_problem(
             field=scope.placed(native),
             value=value,
@@ -72,14 +72,14 @@ class MessageReading:
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    """What stands before the places of the rules that are read. line: of the entry, where there are lines."""
+    """The native and canonical path prefixes of the group entry being read, and its line, if any."""
 
     native: str = ""
     canonical: str = ""
     line: int | None = None
 
     def placed(self, native: str) -> str:
-        """A native place within the scope, or beside it where it starts with the parent."""
+        """Return the full native path for a rule's relative path, resolving a leading `..`."""
         if native == HERE:
             return self.native.rstrip("/")
         native = native.removesuffix("/#")  # the text of an element, whose name says enough
@@ -92,7 +92,7 @@ class Scope:
 def read_one(
     mapping: MappingFile, decoded: Decoded, given: Given, wanted: AbstractSet[str], *, traced: bool
 ) -> MessageReading:
-    """The document of one native message, as far as `wanted` goes, with all that is wrong with its fields."""
+    """Map the `wanted` fields of one native message to a canonical document, collecting problems."""
     problems = [*decoded.problems, *doubted(mapping, decoded)]
     reading = MessageReading(wanted, decoded.line, {} if traced else None, problems=problems)
     if not traced and not problems:

@@ -1,4 +1,4 @@
-"""The reasons of a SWIFT status (MT509), each in a sequence of its own, as one remark."""
+"""Converts the reason sequences of a SWIFT MT509 status into one remark."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -7,7 +7,7 @@ NARRATIVE = "NARR"  # this code says that the text does
 
 
 def reasons(found: str | list[list[Any]], _: object) -> str | None:
-    """Each reason on lines of its own: its text or, where it has none, its code."""
+    """Join the reasons of an MT509, one per line: each one's text, or its code if it has no text."""
     if isinstance(found, str):
         return found
     told = [

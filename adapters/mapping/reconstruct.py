@@ -1,8 +1,8 @@
-"""The inverse of reading, as far as answers need it: the head of the native message that said something.
+"""Reconstructs the top-level fields of a native message from its canonical messages.
 
-Where one node has a client's raw bytes and another has to answer it, that other has what was said and the
-same mapping. The fields of the head, without its groups, follow from these: what the mapping then reads in
-them must be what was said, or it is not the mapping that read it.
+A node may have to answer a client whose raw bytes only another node holds. It rebuilds the fields, without
+groups, from the ledger and the same mapping. Reading them back must give the same canonical values; otherwise
+a different mapping read the original.
 """
 
 from collections.abc import Iterator, Sequence
@@ -25,10 +25,10 @@ _PARTS = ("allocations", "funds")
 
 
 def unread(mapping: MappingFile, messages: Sequence[Message], given: Given) -> Decoded | None:
-    """The head of a native message in which `mapping` reads `messages`; None where there is none.
+    """Rebuild the top-level native fields that `mapping` reads as `messages`; None if impossible.
 
-    given: what was known beside the bytes. Where several would say the same, it is the one whose codes come
-    first in the mapping: a new message rather than the first version of a replacement.
+    given: the context of the original read. Of several candidates, the one whose codes come first in the
+    mapping wins: a new message rather than the first version of a replacement.
     """
     said: dict[Kind, Tree] = {m.kind: m.model_dump(mode="python", exclude_none=True) for m in messages}
     if len(said) < len(messages):  # no native message says a thing twice
@@ -45,7 +45,7 @@ def unread(mapping: MappingFile, messages: Sequence[Message], given: Given) -> D
 
 
 def _variants(mapping: MappingFile, kinds: list[Kind]) -> Iterator[Tree]:
-    """Native trees with no more in them than what makes the mapping say these kinds of messages."""
+    """Yield the minimal native trees for which the mapping declares these message kinds."""
     values: dict[str, dict[str, None]] = {}
     for says in mapping.says:
         for place, codes in (*says.when.items(), *((place, (PRESENT,)) for place in says.present)):
@@ -96,7 +96,7 @@ def _put(native: Tree, path: Path, value: Any) -> None:
 
 
 def _own_part(mapping: MappingFile, rule: FieldRule, value: Any) -> Any:
-    """What a rule has read of a text to which several add: its own code's words, or what is no such words."""
+    """Extract one rule's contribution from a text that several rules have concatenated."""
     alike = [other for other in mapping.field if other.to == rule.to and other.reads]
     between = next((other.adds for other in alike if other.adds), "")
     if not between or not isinstance(value, str):
@@ -113,7 +113,7 @@ def _own_part(mapping: MappingFile, rule: FieldRule, value: Any) -> Any:
 
 
 def _fulfil(rule: FieldRule, native: Tree) -> bool:
-    """Whether the rule's conditions hold, or nothing stood where they ask for a code, which now does."""
+    """Return whether a rule's conditions hold, after filling in any absent codes that they need."""
     missing: dict[str, str] = {}
     for condition in rule.conditions:
         if not condition.holds(native):
@@ -127,7 +127,7 @@ def _fulfil(rule: FieldRule, native: Tree) -> bool:
 
 
 def _reads(mapping: MappingFile, native: Tree, said: dict[Kind, Tree], given: Given) -> bool:
-    """Whether the mapping reads in a head what was said, as far as a head goes."""
+    """Return whether the rebuilt fields read back as the same top-level canonical values."""
     head = mapping.model_copy(update={"group": ()})
     in_groups = {group.to for group in mapping.group if group.reads}
     names = {kind: [n for n in CLASSES[kind].model_fields if _counts(n, in_groups)] for kind in said}

@@ -1,4 +1,4 @@
-"""How one side settles, as a chain of settlement parties of ISO 20022."""
+"""Writes one side's settlement details as an ISO 20022 chain of settlement parties."""
 
 from typing import Any
 
@@ -8,7 +8,7 @@ _CHARACTERS_MAX = 35
 
 
 def settling_chain(side: Any, _: object) -> dict[str, Any] | None:
-    """A party has to have a name, and an account without an agent has none."""
+    """Build a side's ISO 20022 settlement chain; None without a usable agent or participant code."""
     agent, participant, account = (side.get(name) for name in ("agent", "participant", "account"))
     if agent and BIC.fullmatch(agent):
         named: dict[str, Any] = {"AnyBIC": agent}

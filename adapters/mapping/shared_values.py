@@ -1,4 +1,4 @@
-"""What one of several messages says for all: the others may leave it out, and may not contradict it."""
+"""Terms that one part of a multi-part message may state for all; the others must not contradict it."""
 
 from adapters.mapping.paths import first, parse_path, put
 from adapters.mapping.read import MessageReading
@@ -7,7 +7,7 @@ _TOLD_ONCE = ("terms/matching_model", "terms/transaction_type")
 
 
 def tell_once(whole: MessageReading, other: MessageReading) -> None:
-    """Give each of two parts what only the other one says."""
+    """Copy the matching model and transaction type between two parts if only one states them."""
     for name in _TOLD_ONCE:
         path = parse_path(name)
         for giver, taker in ((whole, other), (other, whole)):

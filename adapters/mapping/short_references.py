@@ -1,13 +1,8 @@
-"""References of 16 characters, for formats that have no more room, such as SWIFT MT.
+"""Aliases of 16 characters for references that formats such as SWIFT MT cannot carry.
 
-    fits(reference)     whether such a format can write it as it is
-    long_one(reference) the whole of one that needs more room, where the format has a field with so much
-    digest_of(reference) what a store keeps to find it by
-    alias_of(reference) what stands for it where not: 80 bits of its SHA-256, the same at every node for ever
-    stands_for(alias)   where digests begin of what it may stand for; None where it is no alias
-
-Part 12 of a message that is written in parts has the alias of the message, shorter, and "/12" behind it. So
-the alias of a part leads to the message.
+An alias is 80 bits of the reference's SHA-256, so it is the same at every node for ever. Part 12 of a
+multi-part message has the message's alias, shortened and followed by "/12", so that the alias of a part leads
+to the message.
 """
 
 import hashlib
@@ -29,9 +24,9 @@ _LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
 
 
 class Stands(NamedTuple):
-    """What an alias tells.
+    """The information in the 16-character alias of a long reference.
 
-    digest: how the hexadecimal SHA-256 of the reference begins. part: of its message, from 1; None for all.
+    digest: a prefix of the reference's hexadecimal SHA-256. part: from 1; None for the whole message.
     """
 
     digest: str
@@ -39,22 +34,22 @@ class Stands(NamedTuple):
 
 
 def fits(reference: str, characters_max: int = CHARACTERS) -> bool:
-    """Whether a reference has room and no other characters than SWIFT's set X; no slash ends or doubles."""
+    """Return whether a reference fits the length and SWIFT's set X, without outer or double slashes."""
     return len(reference) <= characters_max and _PLAIN.fullmatch(reference) is not None
 
 
 def long_one(reference: str) -> str | None:
-    """A reference that fits only where there is room for a long one; None for all others."""
+    """Return a reference if it fits SWIFT's 52-character field but not the usual 16; else None."""
     return reference if fits(reference, LONG_CHARACTERS) and not fits(reference) else None
 
 
 def digest_of(reference: str) -> str | None:
-    """By what a store finds what stands for a reference; None where every format can write it."""
+    """Return the digest under which a long reference is indexed; None if it needs no alias."""
     return None if fits(reference) else short_form(reference)
 
 
 def alias_of(reference: str, part: int | None = None) -> str:
-    """What stands for a reference, or for a part of the message that it names, from 1."""
+    """Return the 16-character alias of a reference, or of a numbered part (from 1) of its message."""
     letters = b32encode(hashlib.sha256(reference.encode()).digest()[: _BITS // 8]).decode()
     if part is None:
         return letters
@@ -63,7 +58,7 @@ def alias_of(reference: str, part: int | None = None) -> str:
 
 
 def stands_for(alias: str) -> Stands | None:
-    """What `alias` tells of the reference that it may stand for; None where it has another shape."""
+    """Extract the digest prefix and part number from an alias; None if the text is not an alias."""
     found = _ALIAS.fullmatch(alias) if len(alias) == CHARACTERS else None
     if found is None:
         return None
@@ -73,18 +68,18 @@ def stands_for(alias: str) -> Stands | None:
 
 
 def is_alias_of(alias: str, reference: str) -> bool:
-    """Whether `alias` stands for `reference`, or for a part of the message that it names."""
+    """Return whether `alias` is the short form of `reference`, or of a part of its message."""
     found = stands_for(alias)
     return found is not None and alias == alias_of(reference, found.part)
 
 
 def in_short(reference: str) -> str:
-    """A reference as it is, or its alias."""
+    """Return a reference unchanged if it fits a SWIFT field of 16 characters, else its alias."""
     return reference if fits(reference) else alias_of(reference)
 
 
 def own_in_short(message: Mapping[str, Any]) -> str:
-    """The same of what a message to be written calls itself, which may be a part of a whole one."""
+    """Return an outgoing message's or part's own reference, or its alias if it does not fit."""
     reference = str(message["reference"])
     return (
         alias_of(*whole_reference(reference))
@@ -94,7 +89,7 @@ def own_in_short(message: Mapping[str, Any]) -> str:
 
 
 def in_full(alias: str, reference: str) -> str:
-    """The whole name of what `alias` stands for, where `reference` is that message's."""
+    """Return the full reference for an alias: `reference`, with the alias's part number if any."""
     found = stands_for(alias)
     assert found is not None, "asked of aliases alone"
     return reference if found.part is None else part_reference(reference, found.part, found.part + 1)

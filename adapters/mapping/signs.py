@@ -1,4 +1,4 @@
-"""What the sign of a number says: which side a trade is on, or nothing."""
+"""Handles the signs of numbers: derives buy or sell from them, or discards them."""
 
 from collections.abc import Callable, Iterable
 from decimal import Decimal
@@ -7,11 +7,11 @@ from typing import Any, Final, TypeVar
 T = TypeVar("T")
 
 SIGNED: Final = ("decimal", "integer", "sum", "percent", "money", "price", "amounts", "charges")
-"""How the names of converters end that read numbers."""
+"""The name suffixes of the converters that parse numbers."""
 
 
 def without_sign(decode: Callable[[Any, T], Any]) -> Callable[[Any, T], Any]:
-    """A converter of numbers and amounts that gives their size alone."""
+    """Wrap a decoder of numbers or amounts so that it returns absolute values."""
 
     def size(found: Any, options: T) -> Any:
         value = decode(found, options)
@@ -23,7 +23,7 @@ def without_sign(decode: Callable[[Any, T], Any]) -> Callable[[Any, T], Any]:
 
 
 def side_of(quantities: Iterable[Decimal]) -> str:
-    """Who buys has more afterwards, who sells has less. Raises ValueError with why nobody can tell."""
+    """Return "buy" for positive quantities, "sell" for negative. Raises ValueError if mixed or all 0."""
     sides = {"buy" if quantity > 0 else "sell" for quantity in quantities if quantity}
     if len(sides) > 1:
         raise ValueError("some are bought and some are sold: send a trade for each side")

@@ -1,6 +1,6 @@
-"""Reads a sound message quickly: into the same document that reading with care makes of it.
+"""The fast path for reading a valid message; it gives the same document as the traced reader.
 
-The first fault ends it with UnsoundError or ConversionError. Where a value came from is not noted.
+It records no origins, and raises UnsoundError or ConversionError at the first error.
 """
 
 from collections.abc import Iterable, Mapping
@@ -19,7 +19,7 @@ from adapters.mapping.steps import UnsoundError, compile_steps, in_currency
 def sound_document(
     mapping: MappingFile, native: Fields, given: Mapping[str, str], wanted: AbstractSet[str]
 ) -> Tree:
-    """What the rules of `mapping` read in `native` and `given`, as far as `wanted` goes."""
+    """Map the `wanted` fields of a valid native message to a canonical document; raise at any error."""
     fields: Tree = {**native, **given}
     said = mapping.currency.get(fields) or given.get(OF_OTHER_PARTS)
     if said and not isinstance(said, str):
@@ -105,7 +105,7 @@ def _entries(group: GroupRule, native: Tree) -> Iterable[Any]:
 
 
 def list_at(tree: Tree, path: Path) -> list[Tree]:
-    """The list at `path`, made where it is not there."""
+    """Return the list at `path` in a field tree, creating it if necessary."""
     for step in path[:-1]:
         if step.index is None:
             tree = tree.setdefault(step.name, {})

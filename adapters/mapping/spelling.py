@@ -1,7 +1,7 @@
-"""Texts as people and old systems write them: "BUY." where a mapping has "Buy", "NULL" for no value.
+"""Tolerates spelling variants: "BUY." for the code "Buy", or "NULL" for an empty field.
 
-Words are looked up only where a mapping has a layout of the client's own: a standard has its codes in one
-spelling. For its spelling only a message is looked at that would be refused.
+Codes are normalized only in a client's own layout, since a standard has one spelling. Spelling is examined
+only for a message that would otherwise be rejected.
 """
 
 import unicodedata
@@ -30,9 +30,9 @@ _NO_VALUE: Final = frozenset(
 
 
 def with_values(mapping: MappingFile, part: Decoded) -> Decoded:
-    """The message without texts that say that a field has no value, where the mapping has no such word.
+    """Blank out placeholders such as "NULL" or "N/A" in a message, unless the mapping has that code.
 
-    A dash for an amount stays, which is 0. The same object where nothing changes.
+    A dash in an amount stays and means 0. Returns the same object if there is no placeholder.
     """
     if not mapping.layout or not _lacks_value(part.fields):
         return part
@@ -47,7 +47,7 @@ def with_values(mapping: MappingFile, part: Decoded) -> Decoded:
 
 
 def _lacks_value(tree: dict[str, Any]) -> bool:
-    """Whether a text says so."""
+    """Return whether any text in the tree is a placeholder for no value."""
     try:
         return not _NO_VALUE.isdisjoint(tree.values())
     except TypeError:  # a part or a list stands among the texts
@@ -62,9 +62,9 @@ def _lacks_value(tree: dict[str, Any]) -> bool:
 
 
 def respelt(mapping: MappingFile, part: Decoded) -> Decoded:
-    """The message with each word as the mapping has it, and without what nobody sees in its texts.
+    """Respell a message's codes as the mapping has them, and strip invisible characters.
 
-    The same object where nothing changes.
+    Returns the same object if nothing changes.
     """
     words = _words(mapping) if mapping.layout else {}
     fields = _in_tree(
@@ -87,7 +87,7 @@ def _in_tree(tree: Any, said: Callable[[str, str], str]) -> Any:
 
 
 def _words(mapping: MappingFile) -> Words:
-    """Without those that differ in nothing but their spelling: they are different words there."""
+    """Return the mapping's codes by normalized spelling, except those that would collide."""
     if mapping.words:
         return mapping.words
     known: dict[str, set[str]] = {}

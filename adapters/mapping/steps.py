@@ -1,7 +1,7 @@
-"""Rules of a mapping made ready for reading sound messages, as nearly all are.
+"""Compiles mapping rules into functions for the fast path, which reads valid messages.
 
-A step knows nothing of problems: it raises `UnsoundError` at the first fault, and the message is read again
-with care, by the rules themselves. So what a rule asks for costs only where it is asked.
+A step builds no problems: it raises `UnsoundError` at the first error, and the slower reader then reads the
+message again. Each rule thus pays only for the features that it uses.
 """
 
 from collections.abc import Callable, Sequence
@@ -23,7 +23,7 @@ NO_CURRENCY = "not an ISO 4217 currency: send its three letters"
 
 
 class UnsoundError(Exception):
-    """A message is not what the mapping expects."""
+    """The fast reader met an invalid message, which must be read again to collect its problems."""
 
 
 def compile_steps(level: Level) -> Sequence[tuple[str, Step]]:
@@ -44,7 +44,7 @@ def _named_step(rule: FieldRule) -> tuple[str, Step]:
 
 
 def _plain_step(rule: FieldRule) -> Step:
-    """Of a rule that joins one native and one canonical field, and asks for nothing else, as most do."""
+    """Build the step for a simple rule from one native to one canonical field."""
     name, decode, needed, default = rule.plain_at, rule.decode, rule.required, rule.default
     if len(rule.plain_to) == 1 and default is None and not needed:
         return _plainest_step(name, *rule.plain_to, decode)
@@ -65,7 +65,7 @@ def _plain_step(rule: FieldRule) -> Step:
 
 
 def _plainest_step(name: str, to: str, decode: Callable[[str, Options], Any]) -> Step:
-    """The same where the field may be absent, and has its canonical place at the same level."""
+    """Build the step for an optional field whose canonical name is at the same level."""
 
     def step(native: Tree, canonical: Tree, options: Options) -> None:
         text = native.get(name)
@@ -114,7 +114,7 @@ def straight_step(
     tests: Sequence[Test],
     put_in: Setter | None,
 ) -> Step:
-    """The step of a rule whose value is there. get: gives it; put_in: None where it is only checked."""
+    """Build the reading step for a field known to be present. put_in: None if it is only checked."""
 
     def step(native: Tree, canonical: Tree, options: Options) -> None:
         for holds in tests:
@@ -130,7 +130,7 @@ def straight_step(
 
 
 def _added(rule: FieldRule) -> Setter:
-    """Of a text that goes behind one that stands there already."""
+    """Build a setter that appends a text to the one already stored."""
     path, between = rule.to_paths[0], rule.adds
     get, put_in = getter(path), setter(path)
 
@@ -151,13 +151,13 @@ def _with_own(currency: Any, options: Options) -> Options:
 
 
 def currency_code(text: str) -> str:
-    """A currency's code, also typed in small letters. GBp is left: it means pence."""
+    """Convert an all-lowercase currency code to capitals. "GBp" is left alone: it means pence."""
     return text.upper() if text.islower() else text
 
 
 @lru_cache(maxsize=256)
 def in_currency(currency: str) -> Options:
-    """For amounts in this currency. Raises ConversionError where it is none."""
+    """Return the converter options for a currency. Raises ConversionError if it is not ISO 4217."""
     currency = currency_code(currency)
     if currency and currency not in MINOR_UNITS:
         raise ConversionError(Rule.UNKNOWN_CODE, NO_CURRENCY)

@@ -1,6 +1,6 @@
-"""Numbers and dates as people type them and as spreadsheets show them.
+"""Parses numbers, codes and dates as people type them and as spreadsheets show them.
 
-What has one meaning is read. What has two, or is plainly a slip, is an error that says what to write.
+Unambiguous input is accepted. Ambiguous input and obvious typos give an error that says what to write.
 """
 
 import re
@@ -10,7 +10,7 @@ from functools import lru_cache
 from typing import Final, Literal, TypeAlias
 
 YEARS: Final = range(1970, 2100)
-"""Of trades: another year is a slip."""
+"""The plausible years of a trade; any other is treated as a typo."""
 
 AS_ABOVE: Final = frozenset(
     ("〃", "′′", '"', "”", "''", "々", "↓", "同上", "同じ", "上に同じ", "ditto", "sameasabove", "same")
@@ -84,10 +84,9 @@ _ORDERED: Final = {"day": "write it as DD/MM/YYYY", "month": "write it as MM/DD/
 
 
 def plain_number(text: str, currency: str | None = None) -> str:
-    """The digits of a number with its sign: "1000" for "1,000株", "-300" for "▲300" and "(300)".
+    """Reduce a typed number to sign and digits: "1,000株" to "1000", "▲300" or "(300)" to "-300".
 
-    currency: of an amount, whose sign may stand with it; None for a number of shares. A text that is no such
-    number comes back as it is.
+    currency: of an amount, whose symbol may be present; None for a quantity. Other text is returned as it is.
     """
     if text.isascii() and text.isdigit():
         return text
@@ -108,18 +107,18 @@ def plain_number(text: str, currency: str | None = None) -> str:
 
 
 def plain_price(text: str, currency: str) -> str:
-    """The same of a price. One in dollars such as 110'165 comes back as it is: it may be 110 and 16.5/32."""
+    """Reduce a typed price to sign and digits. A USD price like 110'165 (32nds) is left unchanged."""
     return text if currency == "USD" and _PARTS_OF_32.search(text) else plain_number(text, currency)
 
 
 def is_dash(text: str, currency: str = "") -> bool:
-    """Whether a text is what spreadsheets and brokers write for no amount: "-", "--" and "¥ -"."""
+    """Return whether a text is a dash that stands for no amount: "-", "--" or "¥ -"."""
     said = "".join(unicodedata.normalize("NFKC", text).split()) if len(text) <= _DASH_CHARACTERS_MAX else ""
     return _DASH.fullmatch(_marks(currency).sub("", said)) is not None
 
 
 def is_as_above(text: str) -> bool:
-    """Whether a cell says that the one above it holds for its row too."""
+    """Return whether a cell holds a ditto mark, which repeats the cell above."""
     return (
         not text[-1:].isdigit()
         and "".join(unicodedata.normalize("NFKC", text).split()).casefold() in AS_ABOVE
@@ -127,7 +126,7 @@ def is_as_above(text: str) -> bool:
 
 
 def why_no_number(text: str) -> str:
-    """What to write instead of a text that is no number, or may be several."""
+    """Return advice on how to correct a text that is not an unambiguous number."""
     if is_dash(text):
         return "a dash: write 0, or leave it empty"
     said = "".join(unicodedata.normalize("NFKC", text).split())
@@ -151,7 +150,7 @@ def why_no_number(text: str) -> str:
 
 
 def plain_code(text: str) -> str:
-    """A code of which a spreadsheet has made a number: "7203" for "7,203" and "7203.0"."""
+    """Undo a spreadsheet's number formatting of a code: "7,203" and "7203.0" become "7203"."""
     if text.isalnum():
         return text
     whole = text.removesuffix(".0")
@@ -159,12 +158,12 @@ def plain_code(text: str) -> str:
 
 
 def standard_code(text: str) -> str:
-    """A code whose letters are capitals, as people type it: "XTKS" for "xtks" and "XTKS."."""
+    """Normalize a typed code to capitals: "xtks" and "XTKS." become "XTKS"."""
     return plain_code(unicodedata.normalize("NFKC", text).strip().rstrip(".")).upper()
 
 
 def market_code(text: str) -> str | None:
-    """A market identifier code (ISO 10383), also by Reuters' name; None for other names."""
+    """Return the MIC (ISO 10383) for a MIC or a Reuters exchange suffix; None for other text."""
     code = _MARKETS_AT_REUTERS.get(text, text)
     return code if _MARKET.fullmatch(code) else None
 
@@ -178,7 +177,7 @@ def _marks(currency: str | None) -> re.Pattern[str]:
 
 
 def day_in_order(text: str, first: FirstInDates) -> date:
-    """The day that a text means if its writer always puts the day, or the month, first: 5/11/2026."""
+    """Parse a date such as 5/11/2026, given whether day or month comes first. Raises ValueError."""
     said = _TIME.sub("", unicodedata.normalize("NFKC", text).translate(_PLAIN_DASH).strip())
     found = _YEAR_LAST.fullmatch(said) or _SHORT_YEAR.fullmatch(said)
     if found is None:
@@ -191,7 +190,7 @@ def day_in_order(text: str, first: FirstInDates) -> date:
 
 
 def is_in_order(text: str, first: FirstInDates) -> bool:
-    """Whether a text is a date to somebody who always writes the day, or the month, first."""
+    """Return whether a text is a valid date when read day first, or month first."""
     try:
         day_in_order(text, first)
     except ValueError:
@@ -201,7 +200,7 @@ def is_in_order(text: str, first: FirstInDates) -> bool:
 
 @lru_cache(maxsize=1024)  # a day's files have few dates
 def day_of(text: str) -> date:
-    """The day that a text means. Raises ValueError, with what to do, where that is not one day alone."""
+    """Parse a date in any common spelling. Raises ValueError, with advice, if invalid or ambiguous."""
     said = unicodedata.normalize("NFKC", text).translate(_PLAIN_DASH).strip()
     said = _TIME.sub("", _MIDNIGHT.sub("", said))
     if _OFFSET.search(said):

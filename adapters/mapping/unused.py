@@ -1,4 +1,4 @@
-"""What a message holds and its mapping does not use: told in the trace, so that nothing goes in silence."""
+"""Finds the fields of a message that its mapping ignores, so that a trace can show them."""
 
 from collections.abc import Iterator
 
@@ -13,7 +13,7 @@ _TEXT = "not used here: it changes nothing about the trade"
 
 
 def unused(mapping: MappingFile, decoded: Decoded) -> list[Problem]:
-    """Each text of a message that no rule looks at, the first ones of many."""
+    """List the native fields that no mapping rule reads, as problems, up to the limit per message."""
     used = frozenset(_used(mapping))
     found: list[Problem] = []
     for place, bare, text in _texts("", "", decoded.fields):

@@ -1,1 +1,1 @@
-"""What a person can say about a trade on the page, as the messages that a file would have become."""
+"""Actions that a user can take on a trade, built as the messages that a client would send."""

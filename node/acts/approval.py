@@ -1,8 +1,4 @@
-"""What a second person has to approve, and what waits for that.
-
-needs_approval(rules, effect)     by the kinds of action and the money (node.acts.effect)
-proposals(view, institution, trade=..., today=...)   all that can still be approved, the oldest first
-"""
+"""Four-eyes approval: which actions need a second user, and which proposals are pending."""
 
 import hashlib
 from collections.abc import Iterable, Iterator
@@ -25,7 +21,7 @@ _SAID: TypeAdapter[tuple[tuple[Message, ...], ...]] = TypeAdapter(tuple[tuple[Me
 
 
 class Proposal(NamedTuple):
-    """What somebody wants to do, and another person has to approve."""
+    """An action on a trade that one user has proposed and another must approve."""
 
     deed: Deed
     offer: Offer
@@ -46,14 +42,14 @@ def proposal_mark(proposal: str) -> str:
 
 
 def said_in(offer: Offer) -> str:
-    """The messages of a correction, as its proposal keeps them; those of other acts follow from the trade."""
+    """Return a correction's messages as JSON; empty for other actions, which follow from the trade."""
     return _SAID.dump_json(offer.said, exclude_none=True).decode() if offer.act is Act.CORRECT else ""
 
 
 def proposals(
     view: View, institution: str, *, trade: str | None = None, today: date | None = None
 ) -> Iterator[Proposal]:
-    """What waits for a second person and can still be approved: about a trade, or of the last days."""
+    """Yield the proposals that can still be approved, oldest first: for one trade or recent days."""
     first = today - timedelta(days=DAYS_BACK) if today is not None else None
     known = [one.deed for one in deeds(view.connection, institution, trade=trade, first=first)]
     answered = {deed.about for deed in known if deed.did in (Did.APPROVED, Did.TURNED_DOWN)}
@@ -65,12 +61,12 @@ def proposals(
 
 
 def trade_of(proposal: str) -> str:
-    """The trade that a proposal is about, by its id."""
+    """Extract the trade id from a proposal's id."""
     return proposal.split(":")[1] if ":" in proposal else proposal
 
 
 def proposal_of(view: View, institution: str, name: str) -> Proposal | None:
-    """One by its id, answered or not; None where the trade has changed since."""
+    """Find a proposal by id, answered or not; None if the trade has changed since."""
     for one in deeds(view.connection, institution, trade=trade_of(name)):
         if one.deed.id == name and one.deed.did is Did.PROPOSED:
             offer = _offer(view, one.deed)
@@ -79,7 +75,7 @@ def proposal_of(view: View, institution: str, name: str) -> Proposal | None:
 
 
 def _offer(view: View, deed: Deed) -> Offer | None:
-    """What was proposed, if the trade is as its author saw it."""
+    """Rebuild the proposed action, if the trade is still as the proposer saw it."""
     standing = standing_of(view, deed.institution, deed.trade)
     if standing is None or standing.position != deed.position:
         return None

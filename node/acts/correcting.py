@@ -1,8 +1,6 @@
-"""One's own figures of a trade, typed over, and the messages that state them in the place of the old ones.
+"""Validate a user's edits to their own side's figures, and build the replacement messages.
 
-    correcting(standing, {"JP:F1/0/commission": "56,910"}) -> each figure, what is wrong with it, the offer
-
-Pure. The net amount follows from the others wherever the gross amount is given.
+Pure. The net amount is calculated from the other figures wherever the gross amount is given.
 """
 
 import re
@@ -33,9 +31,9 @@ _MAY_BE_NOTHING = ("commission", "consumption_tax", "accrued")
 
 
 class Fault(StrEnum):
-    """What is wrong with a figure."""
+    """The reason why an edited figure is invalid."""
 
-    NUMBER = "number"  # it is none
+    NUMBER = "number"  # not a number
     DECIMALS = "decimals"  # more than the currency has
     RANGE = "range"  # negative, or too long
     SUM = "sum"  # the quantities do not add up to the block's
@@ -43,10 +41,10 @@ class Fault(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Figure:
-    """One figure. name: "commission", or "fee exchange". own: as stated until now; theirs: as they state it.
+    """One figure in the correction form. name: such as "commission" or "fee exchange".
 
-    typed: as the person has it. now: what that comes to; empty where it is wrong.
-    follows: it is worked out from the others, and nobody types it.
+    own, theirs: each side's current value. typed: the user's input. now: the parsed input; empty if invalid.
+    follows: the figure is calculated and cannot be edited.
     """
 
     name: str
@@ -59,13 +57,13 @@ class Figure:
 
     @property
     def differs(self) -> bool:
-        """Whether the two sides state it differently until now."""
+        """Whether the two sides' current values differ."""
         return self.own != self.theirs
 
 
 @dataclass(frozen=True, slots=True)
 class FundTyped:
-    """The figures of a fund, or of its part at one price. place: before the names of its fields in a form."""
+    """The form's figures for a fund, or for its part at one price. place: prefix of the field names."""
 
     place: str
     account: str
@@ -75,19 +73,19 @@ class FundTyped:
 
 @dataclass(frozen=True, slots=True)
 class Correcting:
-    """What was typed so far. offer: what is sent; None where something is wrong, or all is as it was."""
+    """A correction form's state. offer: the action to send; None if invalid or unchanged."""
 
     funds: tuple[FundTyped, ...] = ()
     offer: Offer | None = None
 
     @property
     def is_wrong(self) -> bool:
-        """Whether a figure has a fault."""
+        """Whether any figure is invalid."""
         return any(figure.fault for fund in self.funds for figure in fund.figures)
 
 
 def correcting(standing: Standing, typed: Mapping[str, str]) -> Correcting:
-    """Own figures with what was typed over them, by the place and name of each: "JP:F1/0/commission"."""
+    """Apply a user's edits, keyed like "JP:F1/0/commission", to their side's figures of a trade."""
     if not standing.is_open or standing.asked:
         return Correcting()
     theirs = figures_in(standing.heard, frozenset())
@@ -115,7 +113,7 @@ def correcting(standing: Standing, typed: Mapping[str, str]) -> Correcting:
 
 
 def _own(standing: Standing) -> Iterator[tuple[str, FundFigures, Side]]:
-    """Own figures that are not agreed on, with their places."""
+    """Yield the party's figures that are not yet agreed, with their form field prefixes."""
     for message, places in _calculated(standing):
         for place, fund in zip(places, message.funds, strict=True):
             if account_key(fund.account) not in standing.matched:
@@ -123,7 +121,7 @@ def _own(standing: Standing) -> Iterator[tuple[str, FundFigures, Side]]:
 
 
 def _calculated(standing: Standing) -> Iterator[tuple[Confirmation | InvestorCalculation, tuple[str, ...]]]:
-    """Own messages with figures, and the place of each fund: a fund may stand in several parts."""
+    """Yield own messages with figures, and each fund's field prefix. A fund may have several parts."""
     counts = Counter[str]()
     for message in (one for together in standing.said for one in together):
         if isinstance(message, Confirmation | InvestorCalculation):
@@ -135,7 +133,7 @@ def _calculated(standing: Standing) -> Iterator[tuple[Confirmation | InvestorCal
 
 
 class _Typing:
-    """A fund with what was typed over its figures. fund: as it is then; None where something is wrong."""
+    """Applies edits to one fund. fund: the result; None if an edit is invalid."""
 
     def __init__(
         self, place: str, own: FundFigures, side: Side, theirs: FundFigures | None, typed: Mapping[str, str]
@@ -165,7 +163,7 @@ class _Typing:
         self.shown = FundTyped(place, own.account.code, self._currency, tuple(figures))
 
     def _read(self, name: str, text: str) -> Decimal | Fault:
-        """A figure as people type it."""
+        """Parse and validate a typed figure."""
         is_fee = name in _MAY_BE_NOTHING or name.startswith(FEE)
         if is_fee and (not text.strip() or is_dash(text, self._currency)):
             return Decimal(0)
@@ -184,7 +182,7 @@ class _Typing:
 
 
 def _checked(name: str, value: Decimal, currency: str) -> None:
-    """Raise ValidationError for a value that the layout has no room for."""
+    """Raise ValidationError for a value that the canonical layout does not allow."""
     if name == "quantity":
         _QUANTITY.validate_python(value)
     elif name == "price":
@@ -211,7 +209,7 @@ def _values(fund: FundFigures) -> dict[str, str]:
 
 
 def _changed(fund: FundFigures, changes: Mapping[str, Decimal], side: Side) -> FundFigures:
-    """A fund with other figures, and the net amount that they come to."""
+    """Apply edits to a fund, and recalculate its net amount."""
     if not changes:
         return fund
     currency, update, fees = fund.net.currency, dict[str, object](), list(fund.fees)
@@ -234,14 +232,13 @@ def _changed(fund: FundFigures, changes: Mapping[str, Decimal], side: Side) -> F
 
 
 def _own_block(standing: Standing) -> BlockFigures | None:
-    """The trade itself, as the side states it."""
     return block_in(one for together in standing.said for one in together)
 
 
 def _following(
     standing: Standing, own: BlockFigures, changed: Mapping[str, FundFigures]
 ) -> BlockFigures | None:
-    """The trade itself as it follows from its funds; None where they leave it as it is."""
+    """Derive the block's figures from the edited funds; None if they stay the same."""
     before = {
         place: fund
         for message, places in _calculated(standing)
@@ -267,7 +264,7 @@ def _following(
 
 
 def _block_shown(standing: Standing, own: BlockFigures, now: BlockFigures) -> FundTyped:
-    """The trade itself, which nobody types: it follows from its funds."""
+    """Build the form's read-only row for the block."""
     theirs = block_in(standing.heard)
     figures = []
     for name in ("quantity", "price"):
@@ -283,7 +280,7 @@ def _of_block(block: BlockFigures, name: str) -> str:
 def _restated(
     standing: Standing, changed: Mapping[str, FundFigures], block: BlockFigures | None
 ) -> Iterator[Group]:
-    """What had been said together with a changed fund, again; with another block, whatever states it."""
+    """Yield replacements for the groups that hold a changed fund or the changed block."""
     places = {message.reference: found for message, found in _calculated(standing)}
     for together in standing.said:
         is_changed = any(place in changed for one in together for place in places.get(one.reference, ()))
@@ -308,13 +305,13 @@ def _with(
 
 
 def _allocated(part: Allocation, changed: Mapping[str, FundFigures]) -> Allocation:
-    """A part of the split, with the quantity that its figures have now."""
+    """Return an allocation with its edited quantity."""
     own = changed.get(f"{account_key(part.account)}/0")
     is_one = own is not None and part.price is None
     return part.model_copy(update={"quantity": own.quantity}) if own is not None and is_one else part
 
 
 def _not_adding_up(fund: FundTyped) -> FundTyped:
-    """With the quantities marked: nothing else is left to be wrong between figures that are right alone."""
+    """Mark the quantities as invalid: only their sum can be wrong when each figure is valid."""
     figures = (replace(one, fault=Fault.SUM) if one.name == "quantity" else one for one in fund.figures)
     return replace(fund, figures=tuple(figures))

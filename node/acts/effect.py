@@ -1,8 +1,6 @@
-"""The effect of what a person sends: which kinds of action it amounts to, and for how much money.
+"""Classify a user's submission for the approval rules: its kinds of action and its amount.
 
-    effects_of(view, institution, raws)     one for each trade that the bytes speak of
-
-The bytes are read and rewritten as the node will do it, so the effect never depends on the way they came.
+The bytes are parsed and rewritten as the node will do it, so the effect never depends on how they arrived.
 """
 
 import hashlib
@@ -47,7 +45,10 @@ _Response = Affirmation | AllocationResponse | BlockResponse | ChangeResponse
 
 
 class Effect(NamedTuple):
-    """acts: empty for a new trade. amount: the larger of before and after; None without any net amount."""
+    """The kinds of action that a submission amounts to on one trade, and the money involved.
+
+    acts: empty for a new trade. amount: the larger of before and after; None without any net amount.
+    """
 
     acts: frozenset[Act]
     amount: Decimal | None

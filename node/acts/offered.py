@@ -1,4 +1,4 @@
-"""What a person can do about a trade now, and what has been done already."""
+"""The actions that a user may take on a trade now, and those already taken."""
 
 from typing import NamedTuple
 
@@ -15,9 +15,9 @@ _ANSWERING = (Act.CONSENT, Act.CANCEL, Act.REFUSE)
 
 
 class Acted(NamedTuple):
-    """An act that was taken. position: of the trade that the person had seen. offer: its name.
+    """An action taken on a trade. position: the ledger position that the user saw. offer: its name.
 
-    asked: by which the page knows that it is asked for again.
+    asked: the key by which a repeated request is recognised.
     """
 
     position: int
@@ -27,10 +27,10 @@ class Acted(NamedTuple):
 
 
 class Offered(NamedTuple):
-    """The acts that are possible. is_under_way: one is on its way to the ledger.
+    """The actions open to a user on a trade. is_under_way: an earlier action is still pending.
 
-    standing: how the trade stands; None where the person has no part in it. falls_short: the other side's
-    figures would not end it, so that they are not offered.
+    standing: the trade's state; None if the user is no party. falls_short: accepting the counterparty's
+    figures would not resolve the break, so it is not offered.
     """
 
     offers: tuple[Offer, ...] = ()
@@ -40,12 +40,12 @@ class Offered(NamedTuple):
 
 
 def may_act(rights: Rights) -> bool:
-    """Whether a person speaks for one of a trade's sides."""
+    """Return whether these rights allow acting for a party to a trade. Third parties may not."""
     return Right.ACT in rights.allowed and rights.hears is None
 
 
 def acted(view: View, institution: str, trade: str) -> list[Acted]:
-    """What the staff of an institution has done about a trade."""
+    """List the actions that an institution's users have taken on a trade."""
     begin = f"page:{trade}:"
     rows = raw_table.rejections_by_origin(view.connection, staff_name(institution), begin, f"page:{trade};")
     told = ((origin.removeprefix(begin).split(":"), is_refused) for origin, is_refused in rows)
@@ -53,7 +53,7 @@ def acted(view: View, institution: str, trade: str) -> list[Acted]:
 
 
 def offered(view: View, rights: Rights, trade: str) -> Offered:
-    """What a person may do about a trade; nothing while an act is under way that changes it."""
+    """Return the actions that a user may take on a trade; none while an earlier one is pending."""
     if not may_act(rights) or not speaks_here(view, rights.institution):
         return Offered()
     standing = standing_of(view, rights.institution, trade)
@@ -68,10 +68,9 @@ def offered(view: View, rights: Rights, trade: str) -> Offered:
 
 
 def _ends(view: View, standing: Standing, offer: Offer, rights: Rights) -> bool:
-    """Whether nothing differs any more after an act."""
     return foreseen(view, rights.institution, standing.trade, offer.said) in (Foreseen.AGREES, Foreseen.FITS)
 
 
 def speaks_here(view: View, institution: str) -> bool:
-    """Whether this SP carries an institution's messages now; a shadow carries none."""
+    """Return whether this SP submits messages for an institution now. A shadow node submits none."""
     return not view.network.shadow and institution in view.register.now.served_by(view.settings.sp)

@@ -1,8 +1,6 @@
-"""What can be said about a trade now, each as the messages that would be sent.
+"""Build the possible actions on a trade, each with the messages that it would send.
 
-    offers(standing) -> for each act that is possible: its messages, and the figures that hold with it
-
-Pure: the same standing gives the same messages with the same references.
+Pure: the same trade state gives the same messages with the same references.
 """
 
 import base64
@@ -39,15 +37,13 @@ _NUMBERS = string.digits + string.ascii_uppercase
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """How a trade stands for one of its sides. position: of the last ledger entry that it rests on.
+    """A trade's state as one party sees it. position: of the last ledger entry that it rests on.
 
-    said: the side's own messages in force, together as they came. heard: the other side's, but for those of
-    which some figures wait until this side has stated its own; waits: whether there are any. matched: the
-    accounts on which both agree, as account_key has them. is_open: there is something to agree on.
-    block_differs: the trade itself does, and not its funds alone.
-    asked: what the other side asks for after match agreed. cancels: with that it takes back all.
-    gives_way: whether an affirmation counts where the investor has other figures of its own, as from
-    matching/3 on.
+    said: the party's own messages in force, grouped by submission. heard: the counterparty's, except those
+    withheld until this party states its figures; waits: whether any are withheld. matched: the agreed
+    accounts, by account_key. is_open: something is left to agree. block_differs: the block differs, not only
+    its funds. asked: the counterparty's change request after match agreed; cancels: it cancels the trade.
+    gives_way: an affirmation overrides the investor's own figures, as from matching/3 on.
     """
 
     trade: str
@@ -66,10 +62,9 @@ class Standing:
 
 @dataclass(frozen=True, slots=True)
 class Offer:
-    """One act. said: what is sent, each part as a whole. funds: the figures that hold with it, if it has any.
+    """An action that a user can take on a trade. said: its messages, grouped by submission.
 
-    block: the other side's, where that holds with it. name: the reference of its first message: another one
-    wherever the trade or what is sent is another.
+    funds: the figures that will apply, if any. block, terms: the counterparty's, if they will apply.
     """
 
     act: Act
@@ -80,18 +75,18 @@ class Offer:
 
     @property
     def name(self) -> str:
-        """By which the act is known."""
+        """The action's id: its first message's reference, which changes with the trade or content."""
         return self.said[0][0].reference
 
 
 def offers(standing: Standing) -> tuple[Offer, ...]:
-    """The acts that are possible now."""
+    """Build the actions that a trade's state allows: accept, affirm, confirm or answer a change."""
     if standing.asked:
         consenting = Act.CANCEL if standing.cancels else Act.CONSENT
         return tuple(_answering(standing, act) for act in (consenting, Act.REFUSE))
     theirs = figures_in(standing.heard, standing.matched)
     if standing.waits:
-        return ()  # nobody accepts what it has not seen
+        return ()  # withheld figures cannot be accepted
     if not standing.is_open or not (theirs or standing.block_differs):
         return ()
     ours = figures_in((message for together in standing.said for message in together), standing.matched)
@@ -115,7 +110,7 @@ def offers(standing: Standing) -> tuple[Offer, ...]:
 
 
 def _taking(standing: Standing, ours: Parts, theirs: Parts) -> Iterator[Group]:
-    """What is to be said so that the other side's figures hold."""
+    """Yield the messages that adopt the counterparty's figures."""
     is_investor, whole = standing.role is Role.INVESTOR, standing.block_differs
     is_alike = not whole and _quantities(ours) == _quantities(theirs)
     affirms = is_investor and (not ours or (standing.gives_way and is_alike))
@@ -128,7 +123,7 @@ def _taking(standing: Standing, ours: Parts, theirs: Parts) -> Iterator[Group]:
 
 
 def _quantities(parts: Parts) -> dict[str, Decimal]:
-    """How much each fund has."""
+    """Return each fund's total quantity."""
     return {key: total(part.quantity for part in of) for key, of in parts.items()}
 
 
@@ -147,7 +142,7 @@ def _answering(standing: Standing, act: Act) -> Offer:
 
 
 def _affirmations(standing: Standing, theirs: Parts) -> Iterator[Message]:
-    """The broker's figures taken as they are: fund by fund where others are agreed, if they are few."""
+    """Affirm the broker's figures: fund by fund if others are agreed and few remain."""
     confirmations = [one for one in standing.heard if isinstance(one, Confirmation)]
     are_few = len(theirs) <= MESSAGES_MAX
     for one in confirmations:
@@ -166,7 +161,7 @@ def _affirmations(standing: Standing, theirs: Parts) -> Iterator[Message]:
 
 
 def is_sound(message: Message) -> bool:
-    """Whether it holds together: quantities of the other side may not add up to one's own block."""
+    """Return whether a message passes validation: adopted quantities may not add up to the block."""
     try:
         MESSAGE.validate_json(canonical_bytes(message))
     except ValidationError:
@@ -175,9 +170,9 @@ def is_sound(message: Message) -> bool:
 
 
 def named(standing: Standing, act: Act, groups: Iterable[Group]) -> tuple[Group, ...]:
-    """The messages with references that no others have: they follow from what is said, and where.
+    """Give messages unique references, derived from the trade, its position and their content.
 
-    As many groups as there is room for count as one whole.
+    Groups are merged as far as the size limit of a submission allows.
     """
     every = tuple(groups)
     digests = (digest(message) for together in every for message in together)

@@ -1,4 +1,4 @@
-"""How a trade stands for an institution, from the store: what its acts follow from."""
+"""Load a trade's state, as one party sees it, from the store."""
 
 from collections.abc import Iterator
 
@@ -25,9 +25,9 @@ _OPEN = (
 
 
 def standing_of(view: View, institution: str, trade: str) -> Standing | None:
-    """How a trade stands for one of its sides.
+    """Load a trade's state as one party sees it.
 
-    None where the institution is no side of it, the nodes still compare, or it alone has spoken.
+    Return None if the institution is no party, the result is not yet final, or only it has submitted.
     """
     half = view.record(half_key(trade), Half)
     stored, told = read_trade(view.connection, trade), released(view, trade)
@@ -39,7 +39,7 @@ def standing_of(view: View, institution: str, trade: str) -> Standing | None:
     meant = partner_of(view, half.id) if other is None and status is TradeStatus.UNMATCHED else None
     if told.last is None and half.role is role and meant is None:
         return None
-    if meant is not None:  # what the other side says of it stands in a trade of its own
+    if meant is not None:  # the counterparty's messages opened a separate trade
         other = view.record(half_key(meant.trade), Half)
     change = view.record(change_key(trade), Change)
     said, heard = list[tuple[Message, ...]](), list[Message]()
@@ -72,7 +72,7 @@ def standing_of(view: View, institution: str, trade: str) -> Standing | None:
 
 
 def in_force(view: View, half: Half) -> Iterator[tuple[int, tuple[Message, ...]]]:
-    """What a side has said and still holds: together what came together, with its place on the ledger."""
+    """Yield one side's messages that are still in force, by submission, with the ledger position."""
     sender = half.broker if half.role is Role.BROKER else half.investor
     holding = {(one.source.raw, one.source.kind, one.source.reference) for one in half.statements}
     for raw in dict.fromkeys(one.source.raw for one in half.statements):

@@ -1,9 +1,7 @@
-"""What a side says in order to have the other side's figures: its own messages again, with those.
+"""Rewrite a party's own messages so that they carry the counterparty's figures.
 
-    restated(said, theirs, matched, with_block=True) -> messages, in groups of which each counts as a whole
-
-Pure. What came together is said together again. A fund that the other side lacks is left out, one that it has
-beside is added, and what the two sides agree on stays as it is.
+Pure. Messages that were submitted together stay together. A fund that the counterparty lacks is dropped, an
+extra one is added, and agreed funds stay as they are.
 """
 
 from collections import defaultdict
@@ -34,7 +32,7 @@ Stating = ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalcu
 
 
 def figures_in(messages: Iterable[Message], without: AbstractSet[str] = frozenset()) -> Parts:
-    """What messages say of each fund, by account."""
+    """Collect the fund figures of messages by account key, skipping the accounts in `without`."""
     found: dict[str, list[FundFigures]] = defaultdict(list)
     for message in messages:
         for fund in message.funds if isinstance(message, Calculated) else ():
@@ -44,7 +42,7 @@ def figures_in(messages: Iterable[Message], without: AbstractSet[str] = frozense
 
 
 def block_in(messages: Iterable[Message]) -> BlockFigures | None:
-    """The trade itself, as messages state it last."""
+    """Return the last block figures that the messages state, if any."""
     found = [one.block for one in messages if isinstance(one, Stating) and one.block is not None]
     return found[-1] if found else None
 
@@ -52,7 +50,7 @@ def block_in(messages: Iterable[Message]) -> BlockFigures | None:
 def restated(
     said: Sequence[Group], heard: Sequence[Message], matched: AbstractSet[str], *, with_block: bool
 ) -> Iterator[Group]:
-    """The side's own messages as they must be. with_block: the other side's block, too, and its terms."""
+    """Yield replacements with the counterparty's figures. with_block: adopt its block and terms too."""
     taking = _Taking(said, heard, matched, with_block=with_block)
     for together in said:
         if any(taking.changes(message) for message in together):
@@ -61,7 +59,7 @@ def restated(
 
 
 def confirmed(said: Sequence[Group], heard: Sequence[Message]) -> Group:
-    """What a broker says that has stated no figures: the investor's; the block, too, if not even that."""
+    """Build a broker's confirmation from the investor's figures, plus an execution notice if needed."""
     own = [one for together in said for one in together if isinstance(one, ExecutionNotice)]
     theirs = [one for one in heard if isinstance(one, InvestorCalculation)]
     block = block_in(heard)
@@ -86,7 +84,7 @@ def confirmed(said: Sequence[Group], heard: Sequence[Message]) -> Group:
 
 
 class _Taking:
-    """What the other side has, given to one's own messages. beside: what has no place in any of them."""
+    """Copies the counterparty's figures into own messages. beside: new messages for extra funds."""
 
     def __init__(
         self, said: Sequence[Group], heard: Sequence[Message], matched: AbstractSet[str], *, with_block: bool
@@ -110,11 +108,11 @@ class _Taking:
             self.beside = tuple((own[-1].model_copy(update={**new, "funds": (one,)}),) for one in self._more)
 
     def changes(self, message: Message) -> bool:
-        """Whether a message must be another one."""
+        """Return whether a message needs replacing."""
         return self._taken(message) != message
 
     def instead(self, message: Message) -> Message:
-        """What is said in the place of a message."""
+        """Return a message's replacement, or its cancellation if no fund is left."""
         taken = self._taken(message)
         if isinstance(taken, Calculated) and not taken.funds:
             return Cancellation(
@@ -140,7 +138,7 @@ class _Taking:
         return message.model_copy(update=changes)
 
     def _funds(self, message: Calculated) -> Iterator[FundFigures]:
-        """The other side's figures of each fund, under one's own names and with one's own way of settling."""
+        """Yield the counterparty's figures with the party's own accounts, references and settlement."""
         told = set[str]()
         for fund in message.funds:
             key = account_key(fund.account)
@@ -179,7 +177,7 @@ def _allocated(part: Allocation, fund: FundFigures, *, is_first: bool) -> Alloca
 
 
 def _nameless(fund: FundFigures) -> FundFigures:
-    """Without what is the other side's own."""
+    """Strip the counterparty's own reference and settlement details."""
     return fund.model_copy(update={"reference": None, "settlement": None})
 
 

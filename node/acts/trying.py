@@ -1,4 +1,4 @@
-"""What would become of a trade if something were said now: by the matching itself, and nothing is kept."""
+"""Dry-run the matching on messages, to predict a trade's result without storing anything."""
 
 from collections.abc import Sequence
 from enum import StrEnum
@@ -19,18 +19,18 @@ _NOWHERE = "0" * 64
 
 
 class Foreseen(StrEnum):
-    """What follows."""
+    """The predicted matching result of messages that have not been sent."""
 
     AGREES = "agrees"
-    FITS = "fits"  # nothing differs, and somebody has yet to speak
+    FITS = "fits"  # nothing differs, and a message is still missing
     DIFFERS = "differs"
     REFUSED = "refused"
 
 
 class Simulation(NamedTuple):
-    """foreseen: None where nobody can tell. halves: the sides of trades that would hold the messages.
+    """The result of a matching dry run. foreseen: None if it cannot be predicted.
 
-    agrees: some trade becomes agreed, whatever follows for the others.
+    halves: the trade sides that would hold the messages. agrees: at least one trade becomes agreed.
     """
 
     foreseen: Foreseen | None
@@ -41,7 +41,7 @@ class Simulation(NamedTuple):
 def foreseen(
     view: View, institution: str, trade: str, said: Sequence[tuple[Message, ...]]
 ) -> Foreseen | None:
-    """What would follow if an institution said this, each part by itself; None where nobody can tell."""
+    """Predict a trade's result if an institution sent these submissions; None if unknown."""
     return simulate(view, institution, said).foreseen if view.record(half_key(trade), Half) else None
 
 

@@ -1,4 +1,4 @@
-"""What a client can do about a trade, and doing it: the same acts as on the page, with the same messages."""
+"""API endpoints that list and take actions on a trade: the same actions as on the page."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -34,7 +34,7 @@ Found = TypeVar("Found")
 
 
 class OfferedAct(PrintedModel):
-    """One act. name: send it to do this. block, funds: the figures that hold then; none where it has none."""
+    """An available action. name: send it to take the action. block, funds: the resulting figures."""
 
     name: str
     act: Act
@@ -51,10 +51,10 @@ class OwnFigure(PrintedModel):
 
 
 class TradeActs(PrintedModel):
-    """What you can do about a trade now.
+    """The actions that you can take on a trade now.
 
-    seen: send it with corrected figures: it says as of when you know the trade. under_way: an act is on its
-    way to the ledger, and the next one has to wait for it.
+    seen: the ledger position of this state; send it with corrected figures. under_way: an action is pending,
+    and the next one has to wait for it.
     """
 
     trade: str
@@ -65,7 +65,7 @@ class TradeActs(PrintedModel):
 
 
 class ActWanted(PrintedModel):
-    """What is to be done: an act by its name, or own figures that are to be others, with what was seen."""
+    """An action to take: its name in `act`, or corrected `figures` together with `seen`."""
 
     act: Text = ""
     seen: Annotated[int, Field(ge=0, strict=True)] | None = None
@@ -73,7 +73,7 @@ class ActWanted(PrintedModel):
 
 
 class ActTaken(PrintedModel):
-    """It is stored and goes to the ledger, once, however often you send it. trade: its id.
+    """The action is stored and goes to the ledger once, however often you send it. trade: its id.
 
     waits: a colleague has to approve it on the page first.
     """
@@ -83,13 +83,13 @@ class ActTaken(PrintedModel):
 
 
 class Acting:
-    """Answers what can be done, and has the node do it."""
+    """The handlers of /v1/trades/{name}/acts, which list the available actions and take one."""
 
     def __init__(self, questions: Questions, desk: Desk, seconds_max: float) -> None:
         self._questions, self._desk, self._seconds_max = questions, desk, seconds_max
 
     def served(self) -> tuple[Served, ...]:
-        """Both methods of the one path."""
+        """Return the GET and POST endpoints."""
         seconds = 2 * self._seconds_max + 1
         return (
             Served(PATH, Right.INSTITUTION, self._offered, seconds),
@@ -131,7 +131,7 @@ class Acting:
 
 
 def _speaking(rights: Rights) -> Rights:
-    """Whoever sends the institution's messages may act, too."""
+    """Add the right to act, which every client that sends an institution's messages has."""
     return replace(rights, allowed=frozenset({*rights.allowed, Right.ACT}))
 
 
@@ -142,13 +142,13 @@ def _there(found: Found | None) -> Found:
 
 
 def _trade_of(view: View, rights: Rights, name: str) -> str | None:
-    """The id of the latest trade of a name."""
+    """Return the id of the latest trade with this reference or id."""
     shown = trade_shown(view, rights, name)
     return shown.trade.trade if shown is not None else None
 
 
 def _looked_at(view: View, rights: Rights, name: str, wanted: ActWanted) -> tuple[str, list[Problem]]:
-    """The trade that is meant, and what is wrong with the figures, if it is as the client has seen it."""
+    """Return the trade's id, and the problems with the figures if the client saw its current state."""
     trade = _there(_trade_of(view, rights, name))
     standing = standing_of(view, rights.institution, trade) if wanted.seen is not None else None
     is_as_seen = standing is not None and standing.position == wanted.seen
@@ -156,7 +156,7 @@ def _looked_at(view: View, rights: Rights, name: str, wanted: ActWanted) -> tupl
 
 
 def _wrong(standing: Standing, figures: Mapping[str, str]) -> Iterator[Problem]:
-    """Each figure that there is none of, or that cannot be."""
+    """Yield a problem for each unknown or invalid figure."""
     funds = correcting(standing, figures).funds
     known = {f"{fund.place}/{one.name}": one for fund in funds for one in fund.figures if not one.follows}
     for name, value in figures.items():

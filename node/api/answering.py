@@ -1,8 +1,6 @@
-"""One question to the store: answered by a thread of the node, or by a process of its own.
+"""Run a store query with a time limit, in a thread of the node or in a worker process.
 
-    python -m node.api.answering
-
-answers one question after the other, for as long as the node that started it lives. See node.api.processes.
+Run as a program, this module serves queries for as long as its node lives. See node.api.processes.
 """
 
 import pickle
@@ -44,7 +42,7 @@ def answered(
     seconds_max: float,
     is_ending: Callable[[], bool] = lambda: False,
 ) -> Answer:
-    """What a question finds, as of one moment. Raises RefusedError where it takes too long."""
+    """Run a query on one snapshot of the store. Raises RefusedError if it takes too long."""
     deadline = time.monotonic() + seconds_max
 
     def is_over() -> bool:
@@ -64,7 +62,7 @@ def answered(
 
 
 def main() -> None:
-    """Answer what comes on standard input. All of it is from the node that started this process."""
+    """Run the pickled queries that the parent node writes to standard input."""
     configure_logging()
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # of a terminal: the node ends this process
     lower_priority(_LESS_URGENT)  # the node's own work comes first
@@ -78,7 +76,7 @@ def main() -> None:
 
 
 def _reply(given: tuple[NodeSettings, Network, float], question: Question[Any]) -> tuple[bool, Any]:
-    """Whether there is an answer, and that; or else why not: the reply to the client, or None for a fault."""
+    """Return (True, result), or (False, the error response), or (False, None) after a bug."""
     settings, network, seconds_max = given
     try:
         with closing(Readers(settings.data_folder / STORE_FILE)) as readers:

@@ -1,4 +1,4 @@
-"""What questions over HTTP ask with: days and times in the one way in which the API's document has them."""
+"""Types for query parameters: dates and times in the one format that the API documents."""
 
 import datetime
 import re
@@ -30,8 +30,8 @@ ClockTime = Annotated[
     BeforeValidator(_time),
     WithJsonSchema({"type": "string", "pattern": f"^{CLOCK_TIME}$"}, mode="validation"),
 ]
-"""By the network's clock, without an offset."""
+"""A time of day in the network's time zone, without an offset."""
 
 
 class Nothing(BaseModel, extra="forbid"):
-    """A path that takes no parameters."""
+    """The query model of an endpoint that takes no parameters."""

@@ -37,7 +37,7 @@ _EXAMPLES = Path(__file__).parent / "examples"
 
 
 class ToldAnswer(PrintedModel):
-    """One answer or copy. id: the same each time it is sent. content: an answer; for a copy, the message."""
+    """One answer or copy delivered to you. id: stable across redelivery. content: answer or message."""
 
     id: str
     kind: Literal["result", "refusal", "copy"]
@@ -51,9 +51,9 @@ class ToldAnswers(PrintedModel):
 
 
 class Health(PrintedModel):
-    """The node is up.
+    """The node's health status.
 
-    reading: after a start, how far it has read the ledger: it takes submissions after that.
+    reading: the progress of replaying the ledger after a start. Submissions are accepted once it is done.
     """
 
     status: Literal["up"] = "up"
@@ -62,11 +62,11 @@ class Health(PrintedModel):
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One method of one path.
+    """One method of one API path, as the OpenAPI document describes it.
 
-    name: what generated programs call it; its examples are in the file of this name. asked: its query.
-    named: the variable part of its path. takes: its body. gives: by status. refuses: beside what every
-    operation can refuse. csv: gives tables too. events: what it goes on telling, by the events' names.
+    name: the operation id, and its examples file. asked: the query model. named: describes the path
+    parameter. takes: the body. gives: the responses by status. refuses: error statuses beyond the common
+    ones. csv: it also returns CSV. events: its server-sent events by name.
     """
 
     name: str
@@ -244,12 +244,12 @@ _REJECTIONS = {
 
 @cache
 def openapi_bytes() -> bytes:
-    """The document as it is served."""
+    """Return the OpenAPI document as JSON bytes."""
     return (json.dumps(openapi(), indent=2, ensure_ascii=False) + "\n").encode()
 
 
 def openapi() -> dict[str, Any]:
-    """The document."""
+    """Build the OpenAPI document."""
     paths: dict[str, dict[str, Any]] = {}
     for operation in OPERATIONS:
         paths.setdefault(operation.path, {})[operation.method] = _operation(operation)
@@ -271,7 +271,7 @@ def openapi() -> dict[str, Any]:
 
 
 def _schemas() -> dict[str, Any]:
-    """All classes; of what clients send without what only nodes do, and with their own side left out."""
+    """Build all schemas. Requests omit the kinds that only nodes send, and may omit their own side."""
     told: list[type[Model]] = [ProblemDetails, Answer]
     for operation in OPERATIONS:
         told += [*operation.gives.values(), *operation.events.values()]
@@ -345,7 +345,7 @@ def _rejection(status: int) -> dict[str, Any]:
 
 
 def _own_parameters(operation: Operation) -> Iterator[dict[str, Any]]:
-    """Those in the path and in headers."""
+    """Yield the path and header parameters."""
     text = {"type": "string", "maxLength": 128}
     if operation.named:
         yield {

@@ -1,8 +1,8 @@
-"""Events as they come: the answers of one client, and how the trades of its institution stand.
+"""Stream a client's answers and its institution's trade updates as server-sent events.
 
-Each delivery to a client of the institution is a place from which the stream can be resumed. The client's own
-are told as they are in /v1/answers. Whatever changes a trade is a result that is delivered to some client of
-the institution: so the deliveries say which trades to tell. A third party follows its own deliveries alone.
+A stream can resume at any delivery to a client of the institution. The client's own deliveries are sent as in
+/v1/answers. Every change of a trade is a result delivered to some client of the institution, so the
+deliveries show which trades to report. A third party follows only its own deliveries.
 """
 
 import asyncio
@@ -45,7 +45,7 @@ class _Follower:
 
 
 class Following:
-    """Serves /v1/events. readers: what each client may read now, by its name."""
+    """The handler of the event stream /v1/events. readers: returns each client's current rights."""
 
     def __init__(
         self, questions: Questions, mailbox: NodeMailbox, readers: Callable[[], Mapping[str, Rights]]
@@ -55,7 +55,7 @@ class Following:
         self._readers = readers
 
     def served(self) -> Served:
-        """The one path."""
+        """Return the endpoint of the event stream."""
         return Served("/v1/events", Right.OWN, self._follow)
 
     async def _follow(self, call: Call, rights: Rights) -> Reply:
@@ -71,7 +71,7 @@ class Following:
         return Reply(200, b"", EVENT_STREAM, {"X-Accel-Buffering": "no"}, self._events(call.client, number))
 
     async def _events(self, client: str, number: int) -> AsyncGenerator[bytes, None]:
-        """All from a delivery on, and a heartbeat wherever there is none for long."""
+        """Yield the events after a delivery, with heartbeats while there are none."""
         while (rights := self._readers().get(client)) is not None:  # they may change, or end
             follower = self._follower(rights)
             mark = self._mailbox.mark_of(follower.clients)
@@ -103,7 +103,7 @@ class Following:
 
 
 def _beginning(view: View, follower: _Follower, after: str) -> int | None:
-    """The number behind which to begin: of an event, or else before the first answer that was not taken."""
+    """Return the delivery to resume after: the given event, or else just before the first unacknowledged."""
     if after:
         keys = delivery_table.find(view.connection, after)
         return keys.number if keys is not None and keys.client in follower.clients else None
@@ -112,9 +112,9 @@ def _beginning(view: View, follower: _Follower, after: str) -> int | None:
 
 
 def _next(view: View, follower: _Follower, number: int) -> tuple[list[bytes], int]:
-    """Events behind a delivery, and the delivery that they reach.
+    """Return the events after a delivery, and the last delivery covered.
 
-    Where another node has signed another ledger than this one's, results wait, and all behind them.
+    While the ledger has diverged, results and everything after them are held back.
     """
     until = min(number + _LOOKED_AT_MAX, delivery_table.last_number(view.connection))
     rows = delivery_table.with_trades(view.connection, follower.clients, number, until, EVENTS_AT_ONCE)
@@ -127,9 +127,9 @@ def _next(view: View, follower: _Follower, number: int) -> tuple[list[bytes], in
 
 
 def _written(view: View, follower: _Follower, rows: Sequence[Any]) -> list[bytes]:
-    """The events of deliveries, each trade once, where the last of them speaks of it.
+    """Encode deliveries as events, reporting each trade once, at its last delivery.
 
-    A trade that stands before an answer has no id: whoever breaks off between them hears both again.
+    A trade event before an answer has no id, so a client that disconnects between them gets both again.
     """
     tells = (ANSWER,) if follower.rights.hears is None else (ANSWER, COPY)  # a third party hears by copies
     last = {trade: number for number, _, _, kind, trade in rows if kind in tells and trade}

@@ -24,7 +24,7 @@ ScorecardTable = Literal["cards", "card_fields", "ledger"]
 
 
 class FiguresAsked(BaseModel):
-    """by: until when a match is on time, by its market's clock. at: the position up to which to count."""
+    """Report parameters. by: the on-time cut-off, in market time. at: the last position to count."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -34,13 +34,13 @@ class FiguresAsked(BaseModel):
 
 
 class StatisticsAsked(FiguresAsked):
-    """table: which one, as CSV."""
+    """The parameters of /v1/statistics. table: the table to return as CSV."""
 
     table: StatisticsTable = "total"
 
 
 class ScorecardsAsked(FiguresAsked):
-    """The same of scorecards."""
+    """The parameters of /v1/scorecards. table: the table to return as CSV."""
 
     table: ScorecardTable = "cards"
 
@@ -60,7 +60,7 @@ class Scorecards(PrintedModel):
 
 
 def figures_of(view: View, institution: str, asked: FiguresAsked) -> FiguresReport:
-    """All figures of an institution. Raises RefusedError."""
+    """Build an institution's statistics report. Raises RefusedError."""
     try:
         assert_served(view.connection, view.network, view.settings.sp, institution)
         return report(view.connection, view.network, Asked(asked.by, asked.at, institution))
@@ -71,13 +71,13 @@ def figures_of(view: View, institution: str, asked: FiguresAsked) -> FiguresRepo
 
 
 def scorecards(found: FiguresReport) -> Scorecards:
-    """The scorecards of a report."""
+    """Extract the counterparty scorecards from a statistics report."""
     names = set(Scorecards.model_fields)
     return Scorecards.model_validate(found.model_dump(include=names))
 
 
 def as_csv(found: FiguresReport, table: str) -> bytes:
-    """One table of a report: as `yakujo stats --csv` writes it."""
+    """Format one table of a statistics report as `yakujo stats --csv` does."""
     chosen = next(one for one in tables(found) if one.name == table)
     written = io.StringIO(newline="")
     csv.writer(written).writerows([chosen.columns, *chosen.rows])

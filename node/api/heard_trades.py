@@ -1,6 +1,6 @@
-"""Trades as a third party may read them: what its copies and results tell it, and no more.
+"""Trades as a third party may see them: only what its drop copies and results contain.
 
-What it hears of a trade is gone through again, result by result, as node.outbound.third_party tells it.
+The view is rebuilt result by result, by the rules of node.outbound.third_party.
 """
 
 from collections.abc import Iterator, Sequence
@@ -20,9 +20,9 @@ from node.outbound.third_party import agreed_on, both_agree, heard_answer, heard
 
 
 def heard_trade(view: View, hears: Hearing, name: str, standing: Sequence[SaidOfTrade]) -> TradeShown | None:
-    """What a third party has heard of a trade; None where that is nothing.
+    """Build a third party's view of a trade; None if nothing was reported to it.
 
-    standing: what the other side says now; of that a third party has copies that hears at once.
+    standing: the counterparty's current messages, for a third party that gets its copies immediately.
     """
     told, agreed = _told(view, hears, name)
     if hears.at_once:
@@ -48,13 +48,13 @@ def heard_trade(view: View, hears: Hearing, name: str, standing: Sequence[SaidOf
 
 
 def names_heard(view: View, reference: str, of: str) -> list[str]:
-    """The ids of an institution's trades that a name may lead to: a copy about one fund is called a part."""
+    """List the ids of an institution's trades that a reference, or a per-fund copy's, may name."""
     names = (reference, whole_reference(reference)[0])
     return list(dict.fromkeys(trade for name in names for trade in trades_of(view, name, of)))
 
 
 def is_called(view: View, shown: TradeShown, reference: str) -> bool:
-    """Whether a third party has heard of a trade by this name. Those of others' funds lead nowhere."""
+    """Return whether a third party knows a trade by this reference. Other funds' do not count."""
     trade = shown.trade
     heard = {trade.trade, *trade.broker_references, *trade.investor_references}
     heard |= {whole_reference(name)[0] for name in heard}
@@ -62,9 +62,9 @@ def is_called(view: View, shown: TradeShown, reference: str) -> bool:
 
 
 def _told(view: View, hears: Hearing, name: str) -> tuple[Released, Result | None]:
-    """How a trade stands by the results that it hears, and the last of them while the two sides agree.
+    """Return the state reported to a third party, and the last result while the sides agree.
 
-    Who gets copies alone knows by them that the sides agree, and nothing once they do not.
+    A party that gets only copies learns of the agreement from them, and sees nothing once it ends.
     """
     told, agreed = Released(), None
     for result, finality in read_history(view.connection, name):
@@ -108,7 +108,7 @@ def _copied(view: View, hears: Hearing, agreed: Result) -> Iterator[SaidOfTrade]
 
 
 def _without_digest(said: SaidOfTrade) -> SaidOfTrade:
-    """As a copy tells it: that names no raw bytes."""
+    """Remove the digest of the raw bytes, which a drop copy does not contain."""
     return said.model_copy(update={"message": said.message.model_copy(update={"raw": ""})})
 
 
@@ -157,7 +157,7 @@ def _listed(
 
 
 def _references(hears: Hearing, last: Result | None) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """Those of its institution's messages and of the other side's, as a result tells them."""
+    """Return the institution's and the counterparty's references, as a result reports them."""
     if last is None or not last.block.sources:
         return (), ()
     answer = heard_answer(hears, last)

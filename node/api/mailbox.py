@@ -1,4 +1,4 @@
-"""What the HTTP link needs of the node: the reading of submissions, and the queue of deliveries."""
+"""The node's side of the HTTP link: validating submissions and reading the delivery queue."""
 
 import asyncio
 import hashlib
@@ -23,10 +23,10 @@ from node.store.store import Store
 
 
 class NodeMailbox:
-    """A mailbox for clients that come for their answers.
+    """The delivery queues of clients that poll for their answers.
 
-    parser: by the master data as it is now. closed: why nothing is taken now. changed: set when there may be
-    something new for anybody.
+    parser: returns one for the current master data. closed: returns why submissions are rejected now.
+    changed: set when there may be new deliveries.
     """
 
     def __init__(
@@ -52,18 +52,18 @@ class NodeMailbox:
 
     @property
     def closed(self) -> Closed | None:
-        """Why nothing is taken now; None where it is."""
+        """The reason why submissions are rejected now; None if they are accepted."""
         return self._closed()
 
     async def run(self) -> None:
-        """Wake who waits for what has come, until cancelled."""
+        """Wake the clients that wait for new deliveries, until cancelled."""
         while True:
             await self._changed.wait()
             self._changed.clear()
             await self.look()
 
     async def look(self) -> None:
-        """See for whom there is more than at the last look, and wake them alone: many wait, all day long."""
+        """Check for new deliveries and wake only their clients, since many wait all day."""
         found, self._seen = self._store.read(partial(_newly_queued, seen=self._seen))
         if found:
             for client in found:
@@ -72,28 +72,28 @@ class NodeMailbox:
                 self._more.notify_all()
 
     def mark(self, client: str) -> int:
-        """Another one whenever there may be more for a client."""
+        """Return a counter that changes whenever a client may have new deliveries."""
         return self._marks.get(client, 0)
 
     async def news(self, client: str, mark: int) -> None:
-        """Return once the mark of a client is another one."""
+        """Wait until a client's change counter differs from `mark`."""
         await self.news_of((client,), mark)
 
     def mark_of(self, clients: Collection[str]) -> int:
-        """Another one whenever there may be more for one of several clients."""
+        """Return a counter that changes whenever any of the clients may have new deliveries."""
         return sum(map(self.mark, clients))
 
     async def news_of(self, clients: Collection[str], mark: int) -> None:
-        """Return once the mark of several clients is another one."""
+        """Wait until the clients' combined change counter differs from `mark`."""
         async with self._more:
             await self._more.wait_for(lambda: self.mark_of(clients) != mark)
 
     async def digest_of(self, client: str, origin: str) -> str | None:
-        """The digest of what a client has sent under an origin; None where nothing was."""
+        """Return the digest of the submission that a client sent under an origin key, if any."""
         return await self._questions.ask(partial(_digest_of, client=client, origin=origin))
 
     async def problems(self, client: str, raw: bytes) -> tuple[Problem, ...]:
-        """All that is wrong with what a client has sent: what the inbound direction finds as well."""
+        """Validate a client's submission as the inbound pipeline will, and return all problems."""
         served = self._clients.get(client)
         if served is None:  # removed at this moment: what it has sent waits for it
             return ()
@@ -106,7 +106,7 @@ class NodeMailbox:
         return tuple(p for reply in replies if isinstance(reply, DirectReply) for p in reply.answer.problems)
 
     async def answers(self, client: str, after: str, limit: int) -> list[Delivery] | None:
-        """What is queued behind a delivery, in order, all up to that one acknowledged; None for no such."""
+        """Acknowledge deliveries up to `after` and return the next ones; None for an unknown id."""
         found = await self._questions.ask(partial(_queued, client=client, after=after, limit=limit))
         if found is None:
             return None
@@ -123,7 +123,7 @@ def _digest_of(view: View, client: str, origin: str) -> str | None:
 
 
 def _newly_queued(connection: sqlite3.Connection, seen: int | None) -> tuple[list[str], int]:
-    """The clients that have deliveries behind a number, none for None, and the last number of all."""
+    """Return the clients with deliveries after `seen` (none if it is None), and the last number."""
     if seen is None:
         return [], delivery_table.last_number(connection)
     last = delivery_table.last_numbers_after(connection, seen)
@@ -131,10 +131,9 @@ def _newly_queued(connection: sqlite3.Connection, seen: int | None) -> tuple[lis
 
 
 def _queued(view: View, client: str, after: str, limit: int) -> tuple[list[Delivery], int, bool] | None:
-    """The next deliveries, the number of the one before them, and whether that acknowledges anything.
+    """Return the next deliveries, the number of `after`, and whether that acknowledges any.
 
-    Where another node has signed another ledger than this one's, results wait, and all behind them: what is
-    acknowledged has been told.
+    While the ledger has diverged, results and everything after them are held back.
     """
     connection = view.connection
     keys = delivery_table.find(connection, after)
@@ -149,6 +148,6 @@ def _queued(view: View, client: str, after: str, limit: int) -> tuple[list[Deliv
 
 
 def has_diverged(connection: sqlite3.Connection) -> bool:
-    """Whether another node has signed another ledger than this one's."""
+    """Return whether an alarm is active because another node signed a different ledger."""
     query = "SELECT 1 FROM alarm WHERE key GLOB 'diverged/*' AND cleared IS NULL"
     return connection.execute(query).fetchone() is not None

@@ -1,4 +1,4 @@
-"""What both sides have said of a trade beside its figures, for case tools: they read it, and take part."""
+"""Read and write trade notes through the API, for case management tools."""
 
 import datetime
 from collections.abc import Awaitable, Callable
@@ -19,14 +19,14 @@ from node.inspection.view import View
 from node.register.ledger_time import moment
 
 Speak = Callable[[str, Wanted], Awaitable[Told]]
-"""Says something for an institution."""
+"""Submits a note for an institution."""
 
 
 class WrittenNote(PrintedModel):
-    """What somebody says of a trade, to both sides.
+    """A note to write on a trade, for both sides to read.
 
-    saying: a note; taken or handed_back, by which people know who has the trade in hand; a reminder to the
-    other side. person: who says it, by full name.
+    saying: note; taken or handed_back, to assign or release the trade; or a reminder to the counterparty.
+    person: the author's full name.
     """
 
     saying: Saying = Saying.NOTE
@@ -35,7 +35,7 @@ class WrittenNote(PrintedModel):
 
 
 class TradeNote(PrintedModel):
-    """What somebody has said. institution: the LEI of the side."""
+    """A note on a trade. institution: the LEI of the author's side."""
 
     id: str
     saying: Saying
@@ -46,10 +46,10 @@ class TradeNote(PrintedModel):
 
 
 class TradeNotes(PrintedModel):
-    """What both sides have said of a trade, in order.
+    """Both sides' notes on a trade, in order.
 
-    trade: its id. in_hand: by what somebody has the trade in hand. unanswered: the last reminder, as long as
-    its other side has said nothing.
+    trade: its id. in_hand: the note that assigned the trade. unanswered: the last reminder, until the
+    counterparty responds.
     """
 
     trade: str
@@ -59,7 +59,7 @@ class TradeNotes(PrintedModel):
 
 
 def notes_shown(view: View, rights: Rights, reference: str) -> TradeNotes | None:
-    """What was said of the latest trade that a reference or an id names; None where there is none."""
+    """Load the notes of the latest trade with this reference or id; None if there is no such trade."""
     spoken = _spoken(view, rights, reference)
     return _told(spoken) if spoken is not None else None
 
@@ -67,7 +67,7 @@ def notes_shown(view: View, rights: Rights, reference: str) -> TradeNotes | None
 async def write_note(
     questions: Questions, speak: Speak, call: Call, rights: Rights, name: str
 ) -> TradeNotes | None:
-    """Say what was sent; all that is said then. Raises RefusedError where it cannot be said."""
+    """Submit the posted note and return all of the trade's notes. Raises RefusedError if rejected."""
     sent = sent_in(call, WrittenNote)
     spoken = await questions.ask(lambda view: _spoken(view, rights, name))
     if spoken is None:

@@ -1,4 +1,4 @@
-"""The API's document as a page to read, in one piece: no script, nothing from other hosts."""
+"""Render the OpenAPI document as a self-contained HTML page, without scripts or external files."""
 
 import json
 import re
@@ -25,7 +25,7 @@ _INTRODUCTION = """
 
 @cache
 def page_bytes() -> bytes:
-    """The page as it is served."""
+    """Render the API reference as HTML."""
     document = openapi()
     css = (Path(__file__).parent / "page.css").read_text(encoding="utf-8")
     operations = [
@@ -98,7 +98,7 @@ def _parameters(parameters: Any) -> str:
 
 
 def _contents(content: Mapping[str, Any]) -> str:
-    """What a body holds, by type, each with its example to unfold."""
+    """Render a body's content types, each with a collapsible example."""
     return "".join(
         f"<p>{_kind(one['schema'])} <span class=small>as {escape(kind)}</span>{_events(one)}</p>"
         f"<details><summary>Example</summary>{_example(one['example'])}</details>"
@@ -141,7 +141,7 @@ def _schema(name: str, schema: Mapping[str, Any]) -> str:
 
 
 def _kind(schema: Mapping[str, Any]) -> str:
-    """What a schema allows, in few words."""
+    """Describe a schema's type in a few words."""
     match schema:
         case {"$ref": name}:
             return _link(name.rpartition("/")[2])

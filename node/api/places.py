@@ -1,11 +1,11 @@
-"""Which question may begin: each client has a queue of its own, and the clients take turns."""
+"""Fair admission of queries: each client has its own queue, and the clients take turns."""
 
 import asyncio
 from collections import Counter, deque
 
 
 class Places:
-    """For one event loop. of_client: how many questions of one client may have begun; of_all: of all."""
+    """Limits concurrent queries, per client (of_client) and in total (of_all). For one event loop."""
 
     def __init__(self, of_client: int, of_all: int) -> None:
         self._of_client = of_client
@@ -14,11 +14,11 @@ class Places:
         self._waiting: dict[str, deque[asyncio.Future[None]]] = {}  # who is served next stands first
 
     def asked(self, client: str) -> int:
-        """How many questions a client has, with those that have not begun."""
+        """Count a client's running and waiting queries."""
         return self._taken[client] + len(self._waiting.get(client, ()))
 
     async def take(self, client: str) -> None:
-        """Return when a question of a client may begin."""
+        """Wait for a free slot for a client's query."""
         place: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._waiting.setdefault(client, deque()).append(place)
         self._fill()
@@ -32,7 +32,7 @@ class Places:
             raise
 
     def leave(self, client: str) -> None:
-        """A question has ended: another may begin."""
+        """Release a client's slot so that another query can start."""
         self._taken[client] -= 1
         self._taken += Counter()  # who has no place is not kept
         self._fill()
@@ -46,7 +46,7 @@ class Places:
                 self._waiting[client] = queue  # behind the others
 
     def _next(self) -> str | None:
-        """Who has the fewest places, and of those who has waited longest."""
+        """Pick the client with the fewest slots, and among those the one that has waited longest."""
         for client, queue in list(self._waiting.items()):
             left = deque(place for place in queue if not place.cancelled())
             if left:

@@ -1,7 +1,7 @@
-"""Long questions to the store, each in a process of its own.
+"""Run long store queries in worker processes.
 
-Python computes one thing at a time. A question that counts for seconds on a thread of the node would slow all
-that the node does meanwhile, its answers to other clients first of all.
+Python runs one thread at a time, so a query that computes for seconds in a thread would slow the whole node,
+above all its answers to other clients.
 """
 
 import pickle
@@ -20,7 +20,7 @@ Process: TypeAlias = subprocess.Popen[bytes]
 
 
 class Processes:
-    """Started when they are needed, and kept. Whoever asks sees to it that there are not too many."""
+    """Worker processes for long queries, started on demand and reused. The caller limits how many."""
 
     def __init__(self, settings: NodeSettings, network: Network, seconds_max: float) -> None:
         self._settings = settings
@@ -32,7 +32,7 @@ class Processes:
         self._has_ended = False
 
     def end(self) -> None:
-        """End all, whatever they do."""
+        """Kill all workers, including busy ones."""
         with self._changing:
             self._has_ended = True
             for process in self._busy:
@@ -41,7 +41,7 @@ class Processes:
                 _end(process)
 
     def answer(self, question: Question[Answer]) -> Answer:
-        """What a question finds, which can be pickled. The thread waits for it. Raises RefusedError."""
+        """Run a picklable query in a worker and block until its result. Raises RefusedError."""
         process = self._taken()
         try:
             found = _asked(process, question)
@@ -63,7 +63,7 @@ class Processes:
         raise AssertionError("a query failed: the log says where")
 
     def _taken(self) -> Process:
-        """One that has nothing else to do."""
+        """Take an idle worker, or start one."""
         with self._changing:
             if self._has_ended:
                 raise refused(503, "the node ends: try again later", headers={"Retry-After": "5"})

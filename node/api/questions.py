@@ -1,4 +1,4 @@
-"""Questions to the store beside the loop and the writer: all clients are served alike, and none for long."""
+"""Run clients' store queries off the event loop, with fair turns and a time limit."""
 
 import asyncio
 from collections.abc import Callable
@@ -18,10 +18,10 @@ QUESTIONS_MAX = 32  # of one client, with those that wait
 
 
 class Questions:
-    """Answers questions of clients. Use with `with`: none goes on after its end.
+    """Runs clients' store queries. Use as a context manager: no query outlives it.
 
-    at_once: how many of one client, and how many long ones of all. seconds_max: what a question may take.
-    time_zone: of the market.
+    at_once: the limit on concurrent queries per client, and on long ones in total. seconds_max: the time
+    limit of a query. time_zone: the market's.
     """
 
     def __init__(self, settings: NodeSettings, network: Network, at_once: int, seconds_max: float) -> None:
@@ -46,11 +46,11 @@ class Questions:
         self._readers.close()
 
     async def ask(self, question: Question[Answer]) -> Answer:
-        """What `question` finds, as of one moment. Raises RefusedError where it takes too long."""
+        """Run a query on one snapshot of the store. Raises RefusedError if it takes too long."""
         return await self._answer(self._places, self._answered, question)
 
     async def ask_long(self, question: Question[Answer]) -> Answer:
-        """The same of one that may compute for seconds. It and its answer can be pickled."""
+        """Run a slow query in a worker process. The query and its result must be picklable."""
         return await self._answer(self._long_places, self._processes.answer, question)
 
     async def _answer(

@@ -1,4 +1,4 @@
-"""The paths of the API that ask the store, each as far as the client may read that."""
+"""The API's query endpoints, each limited to what the client may read."""
 
 from collections.abc import Callable
 from functools import cache, partial
@@ -40,10 +40,9 @@ Told = TypeVar("Told")
 
 
 class Reading:
-    """Answers what is asked.
+    """The handlers for submissions, trades, notes, statistics, rules, health and the API reference.
 
-    documents: of rules that were agreed on. seconds_max: for one answer. health: how the node is now.
-    speak: says something of trades.
+    documents: looks up agreed rules. seconds_max: the time limit of a query. speak: submits a note.
     """
 
     def __init__(
@@ -61,7 +60,7 @@ class Reading:
         self._speak = speak
 
     def served(self) -> tuple[Served | Open, ...]:
-        """All paths."""
+        """Return the endpoints with their required rights."""
         own = {
             "/v1/submissions/{name}": (Right.OWN, self._submission),
             "/v1/trades": (Right.TRADES, self._trades),
@@ -143,7 +142,7 @@ class Reading:
 def _counted(
     view: View, of: str, asked: FiguresAsked, form: str | Callable[[FiguresReport], BaseModel]
 ) -> Reply:
-    """The figures of an institution. form: the table that is wanted as CSV, or what makes the JSON."""
+    """Build an institution's report. form: the name of a CSV table, or a function that makes the JSON."""
     found = figures_of(view, of, asked)
     return Reply(200, as_csv(found, form), CSV) if isinstance(form, str) else json_reply(form(found))
 

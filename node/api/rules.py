@@ -17,7 +17,7 @@ from node.rules.document import RulesDocument
 
 
 class RulesAsked(BaseModel):
-    """trade_date: the version alone that holds for it; all of them if not given."""
+    """The parameters of /v1/rules. trade_date: return only the version that applies on that date."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -54,13 +54,13 @@ class RelationshipRules(PrintedModel):
 
 
 Documents = Callable[[str], RulesDocument | None]
-"""Gives what the document of an id says; None where this node does not know."""
+"""Returns the rules document with an id; None if this node does not have it."""
 
 
 def rules_shown(
     view: View, documents: Documents, sides: tuple[str, str], asked: RulesAsked
 ) -> RelationshipRules | None:
-    """The rules between two institutions, in whichever order; None where there is no relationship."""
+    """Load the rule versions between two institutions, in either order; None if they are unrelated."""
     register = stored_register(view.connection, view.network)
     orders = (sides, (sides[1], sides[0]))
     pair = next((pair for pair in orders if register.is_relationship(*pair)), None)

@@ -1,7 +1,7 @@
-"""JSON Schemas of what the API takes and gives, with the patterns that the node holds texts to.
+"""JSON Schemas of the API's requests and responses, with the patterns that the node enforces.
 
-What clients send may leave out whatever has a default; what they are told has all of it. A class that both
-use has a second schema for what is sent, where the two are unlike.
+A request may omit fields that have defaults; a response has them all. A class used in both gets a second
+schema for requests if the two differ.
 """
 
 import json
@@ -47,7 +47,7 @@ _NAMED = {name for kind in (Party, Instrument) for name in (kind.__name__, f"{_S
 
 
 def schemas_of(told: Sequence[type[Model]], sent: Sequence[type[Model]]) -> dict[str, Any]:
-    """The schemas of all classes that these are made of, by name."""
+    """Build the schemas, by name, of the response (told) and request (sent) models and their parts."""
     models: list[tuple[Any, JsonSchemaMode]] = [(model, "serialization") for model in told]
     models.extend((model, "validation") for model in sent)
     _, schema = models_json_schema(models, ref_template=REF, schema_generator=_Form)
@@ -62,17 +62,17 @@ def schemas_of(told: Sequence[type[Model]], sent: Sequence[type[Model]]) -> dict
 
 
 def without(members: Iterable[str]) -> JsonSchemaValue:
-    """The schema of an object that has none of some members."""
+    """Build the schema of an object in which all these members are absent or null."""
     return {"properties": {member: {"type": "null"} for member in members}}
 
 
 def query_schema(asked: type[BaseModel]) -> dict[str, Any]:
-    """The schema of a query, with the same patterns."""
+    """Build the JSON Schema of a model of query parameters."""
     return asked.model_json_schema(ref_template=REF, schema_generator=_Query)
 
 
 class _Patterned(GenerateJsonSchema):
-    """Texts have the pattern that the node holds them to."""
+    """A schema generator that adds the patterns that the node enforces on strings."""
 
     @override
     def ser_schema(self, schema: Any) -> JsonSchemaValue | None:
@@ -98,11 +98,11 @@ class _Patterned(GenerateJsonSchema):
 
 
 class _Query(_Patterned):
-    """What stands in a query."""
+    """The schema generator for query parameters."""
 
 
 class _Form(_Patterned, ByteForm):
-    """What is told, in the byte form; what is sent, as far as it must be there."""
+    """The schema generator for bodies: responses in the byte form, requests with optional defaults."""
 
     @override
     def nullable_schema(self, schema: core_schema.NullableSchema) -> JsonSchemaValue:

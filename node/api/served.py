@@ -1,7 +1,4 @@
-"""What the API answers: each path names the right that it needs, and its handler is told who asks.
-
-Only what is served so becomes a route: see `routes_of`.
-"""
+"""Declare API endpoints with the right that each needs, and turn them into HTTP routes."""
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
@@ -11,14 +8,14 @@ from adapters.links.http.call import Call, Reply, Route, refused
 from node.clients.reading_rights import Right, Rights
 
 Readers = Callable[[], Mapping[str, Rights]]
-"""Gives what each client may read now, by its name."""
+"""Returns each client's current rights, by name."""
 
 
 @dataclass(frozen=True, slots=True)
 class Served:
-    """A path that shows something of an institution, or takes something for it.
+    """An API path that needs a right, and its handler.
 
-    seconds_max: how long the handler may take. bytes_max: of what is posted; 0 where that is nothing.
+    seconds_max: the handler's time limit. bytes_max: the size limit of a POST body; 0 for a GET.
     """
 
     path: str
@@ -30,14 +27,14 @@ class Served:
 
 @dataclass(frozen=True, slots=True)
 class Open:
-    """A path that everybody may ask for, and that is the same for all."""
+    """An API path that needs no token and gives everybody the same response."""
 
     path: str
     reply: Callable[[], Reply]
 
 
 def routes_of(served: Iterable[Served | Open], readers: Readers) -> tuple[Route, ...]:
-    """The routes of the API beside those by which clients send messages."""
+    """Build HTTP routes from endpoints, adding the check of the client's rights."""
     return tuple(_open(one) if isinstance(one, Open) else _guarded(one, readers) for one in served)
 
 

@@ -50,11 +50,11 @@ def api_of(  # noqa: PLR0917 - what the node has made
     speak: Speak,
     desk: Desk | None = None,
 ) -> "Api | None":
-    """The API of a node; None where it has none. Raises SettingsError.
+    """Build a node's API service; None if it is not configured. Raises SettingsError.
 
-    parser: by the master data as it is now. accepts: whether there is room. reading: how far the
-    node has read the ledger, after its start. changed: set when there may be something new to tell. speak:
-    says something of trades. desk: does what clients want done about trades.
+    parser: for the current master data. accepts: whether there is disk space. reading: the progress of the
+    ledger replay after a start. changed: set when there may be new deliveries. speak: submits notes. desk:
+    carries out clients' actions on trades.
     """
     http, api = http_settings(settings), settings.api
     if http is None or api is None:
@@ -89,7 +89,7 @@ def api_of(  # noqa: PLR0917 - what the node has made
 
 
 def http_settings(settings: NodeSettings) -> HttpSettings | None:
-    """How the node's API is served; None where it is not. Raises SettingsError."""
+    """Build the API server's settings; None if there is no [api]. Raises SettingsError."""
     api = settings.api
     tokens = {c.name: c.link.token_sha256 for c in settings.clients if isinstance(c.link, HttpLinkSettings)}
     if api is None:
@@ -112,7 +112,7 @@ def _accounts(tokens: Mapping[str, tuple[str, ...]]) -> list[Account]:
 
 
 class Api(Changeable):
-    """Serves all clients whose link is HTTP. kind: of their links."""
+    """The HTTP server that serves all API clients of a node. kind: their kind of link."""
 
     kind: Final = HttpLinkSettings.model_fields["kind"].default
 
@@ -137,7 +137,7 @@ class Api(Changeable):
         self._link: HttpLink | None = None
 
     def refused_logons(self) -> list[RefusedLogon]:
-        """The last requests without a token that counts, the newest first."""
+        """List the latest requests that had no valid token, newest first."""
         return self._link.refused_logons() if self._link is not None else []
 
     async def run(self, receive: Receive) -> None:

@@ -1,4 +1,4 @@
-"""What the API tells of trades: a list to page through, and one trade with all its figures."""
+"""The API's models for trades: a paged list, and one trade with all its figures."""
 
 from typing import Annotated
 
@@ -31,9 +31,9 @@ TRADES_MAX = 100
 
 
 class TradesAsked(BaseModel):
-    """What a list is to hold. before: the `next` of the page before. A status is that which was released.
+    """The parameters of /v1/trades. before: the previous page's `next`. status: the released one.
 
-    limit: about so many; what stands at one position of the ledger stays together.
+    limit: approximate, because trades at one ledger position stay together.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -131,7 +131,7 @@ class TradeShown(PrintedModel):
 
 
 def funds_shown(told: Released, network: str) -> tuple[FundShown, ...]:
-    """The funds of a trade as its results tell them. network: its id."""
+    """List the states of a trade's funds from its released results. network: its id, for UTIs."""
     return tuple(_shown(fund, told.last, network) for several in told.funds.values() for fund in several)
 
 

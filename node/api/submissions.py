@@ -1,4 +1,4 @@
-"""What has become of a submission, by the id that it was taken with."""
+"""Look up a submission's state and answers by its id."""
 
 import datetime
 
@@ -31,7 +31,7 @@ class SubmissionShown(PrintedModel):
 
 
 def submission_shown(view: View, client: str, name: str) -> SubmissionShown | None:
-    """A client's submission; None where it has sent none with this id."""
+    """Return the state of a client's submission; None if the client sent none with this id."""
     query = (
         "SELECT raw.state, received, raw.id FROM submission JOIN raw ON raw.id = raw"
         " WHERE source = ? AND submission.client = ?"
@@ -44,7 +44,7 @@ def submission_shown(view: View, client: str, name: str) -> SubmissionShown | No
 
 
 def _unread(view: View, client: str, name: str) -> SubmissionShown | None:
-    """One that has not been read yet."""
+    """Find a submission that is stored but not yet parsed."""
     query = "SELECT state, received FROM raw WHERE state = 'stored' AND +client = ? AND digest = ?"
     row = view.connection.execute(query, (client, name)).fetchone()
     return SubmissionShown(id=name, state=row[0], received=moment(row[1]), answers=()) if row else None

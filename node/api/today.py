@@ -1,4 +1,4 @@
-"""How an institution's day stands, over the API."""
+"""The API's overview of an institution's open trades on one trade date."""
 
 from datetime import UTC, datetime
 
@@ -13,7 +13,7 @@ from node.trade_index.index import TradeIndex
 
 
 class TodayAsked(BaseModel):
-    """Which day is asked for: by default the latest that has trades."""
+    """The parameters of /v1/today. trade_date: by default the latest that has trades."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -21,6 +21,6 @@ class TodayAsked(BaseModel):
 
 
 def day_of(view: View, rights: Rights, asked: TodayAsked) -> Today:
-    """The day of the reader's institution, from its side."""
+    """Load the overview of a trade date for the client's institution."""
     with TradeIndex(view.settings.data_folder) as index:
         return today(view, index, rights.institution, asked.trade_date, datetime.now(UTC))

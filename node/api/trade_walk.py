@@ -1,8 +1,7 @@
-"""Trades from the latest to the first, by walking back through what was said.
+"""Page through trades, newest first, by scanning submissions backwards.
 
-However many there are, a page of them costs as much as it holds, or as it may look at.
-
-A trade stands where its first word stands; one whose sides took back all they said, where its last result is.
+The cost of a page is bounded, however many trades there are. A trade sorts at the position of its first
+message; a fully cancelled one at that of its last result.
 """
 
 from collections.abc import Iterator
@@ -19,10 +18,10 @@ NO_POSITION = 2**62
 def walked(
     view: View, sides: frozenset[str], before: int, count_max: int
 ) -> Iterator[tuple[int, tuple[str, ...]]]:
-    """Positions in falling order, each with the ids of the trades that stand there.
+    """Yield ledger positions in descending order, each with the ids of the trades that sort there.
 
-    sides: one institution, or two: theirs alone. before: the position where to begin, itself left out.
-    count_max: of submissions, of whomever, to look at.
+    sides: one or two institutions to filter by. before: the exclusive start position. count_max: the most
+    submissions to scan, whoever sent them.
     """
     messages: dict[int, list[tuple[str, Role, Kind, str]]] = {}
     rows = said_table.messages_before(view.connection, before, count_max)

@@ -1,4 +1,4 @@
-"""Trades as a reader may see them: whole for the two sides, for a third party what it hears of them."""
+"""Load trades for the API: in full for the two parties, and as reported for a third party."""
 
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -37,7 +37,7 @@ LOOKED_AT_MAX = 2_000  # submissions, for one page
 
 
 def page_of_trades(view: View, rights: Rights, asked: TradesAsked) -> TradePage:
-    """The trades of an institution, as far as a reader may see them."""
+    """Load one page of the trades that a client may see, newest first."""
     sides = frozenset(filter(None, (rights.institution, asked.counterparty)))
     before = NO_POSITION if asked.before is None else asked.before
     shown: list[ListedTrade] = []
@@ -54,7 +54,7 @@ def page_of_trades(view: View, rights: Rights, asked: TradesAsked) -> TradePage:
 
 
 def _wanted(view: View, rights: Rights, name: str, asked: TradesAsked) -> ListedTrade | None:
-    """A trade, where it is as asked for. Its status is that which the reader is told."""
+    """Return a trade if it matches the filters, by the status reported to this client."""
     if rights.hears is None and asked.status is not None:  # the summary costs less than all results
         stored = read_trade(view.connection, name)
         if stored is None or stored.summary.status is not asked.status:
@@ -66,7 +66,7 @@ def _wanted(view: View, rights: Rights, name: str, asked: TradesAsked) -> Listed
 
 
 def listed_trade(view: View, rights: Rights, name: str) -> ListedTrade | None:
-    """A trade in a list; None where there is none that the reader may see."""
+    """Load a trade's list entry; None if it does not exist or the client may not see it."""
     if not _is_own(view, rights, name):
         return None
     if rights.hears is not None:
@@ -93,7 +93,7 @@ def _listed(view: View, trade: StoredTrade, told: Released) -> ListedTrade:
 
 
 def trade_shown(view: View, rights: Rights, reference: str) -> TradeShown | None:
-    """The latest trade that a reference or an id belongs to; None where a reader may see none such."""
+    """Load the latest trade with this reference or id; None if the client may see no such trade."""
     if rights.hears is not None:
         return _heard_by_name(view, rights, rights.hears, reference)
     own = (name for name in trades_of(view, reference, rights.institution) if _is_own(view, rights, name))
@@ -129,7 +129,7 @@ def _heard_by_name(view: View, rights: Rights, hears: Hearing, reference: str) -
 
 
 def _is_own(view: View, rights: Rights, name: str) -> bool:
-    """Whether a trade is of the reader's institution. No more is read of others, however large they are."""
+    """Check that a trade belongs to the client's institution, without loading it."""
     return rights.institution in (sides_of(view, name) or ())
 
 
@@ -140,7 +140,7 @@ def _halves(view: View, trade: str) -> list[Half]:
 
 
 def _said(view: View, halves: Sequence[Half], role: Role, reader: Role) -> tuple[SaidOfTrade, ...]:
-    """What a side says of a trade, as the reader's side may know it."""
+    """Return one side's messages as the reader's side may see them."""
     return tuple(
         SaidOfTrade(
             message=statement.source,
@@ -155,7 +155,7 @@ def _said(view: View, halves: Sequence[Half], role: Role, reader: Role) -> tuple
 
 
 def _waits(view: View, half: Half, reader: Role) -> OfAccount:
-    """Of which accounts the reader's side does not know the money yet that a half states."""
+    """Return a test for the accounts whose amounts are still withheld from the reader's side."""
     return unheard(view.state, half.id) if half.role is not reader else lambda _: False
 
 

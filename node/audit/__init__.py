@@ -1,7 +1,7 @@
-"""Whether an archive is still what was ordered: an audit applies it again, a scrub reads it again.
+"""Archive integrity checks: an audit replays the archive, and a scrub rereads it.
 
-audit                     all of an audit, from the archive to the report
-replay, stores, tables    the archive applied to an empty store, which is compared with the audited one
-keys, grants, coverage    what the audit can decrypt, and so how far it can compare
-scrub, nightly            a scrub, and the one that a node does by itself each night
+audit                     runs a whole audit, from the archive to the report
+replay, stores, tables    replay the archive into an empty store and compare the two stores
+keys, grants, coverage    determine what the audit can decrypt, and so how far it can compare
+scrub, nightly            the scrub, and the node's nightly run of it
 """

@@ -1,12 +1,9 @@
-"""The audit of a whole archive: every block applied anew, and all that a store says compared with the result.
+"""Audit an archive: replay every block and compare the result with the store.
 
-    await audit(path, network, keys) -> AuditReport
-    await audit(path, network, keys, watcher, compared)     and what `compared` asks of both stores
-
-Without keys: signatures, numbers, places and faults of the blocks, the tree, the checkpoints, the acts. With
-keys, beside that, the contract: every submission, decision, outcome and attestation, and the state. The store
-is only read, and may be one on which a node runs. What keys open lies for the time of the audit in the
-temporary directory, where this user alone can read it; it takes about as much room as the store itself.
+Without keys, the audit checks block signatures, numbers, positions and faults, the Merkle tree, checkpoints
+and governance acts. With keys it also checks matching: every submission, decision, outcome and attestation,
+and the state. The store is only read, so its node may be running. During the audit, decrypted data lies in a
+temporary directory that only this user can read, and takes about as much space as the store.
 """
 
 import sqlite3
@@ -35,7 +32,7 @@ from node.store.store import each
 _EVERYTHING = 2**63 - 1
 
 Compared = Callable[[sqlite3.Connection, sqlite3.Connection], None]
-"""What else is asked of the audited store, as of one moment, and of what its archive gives."""
+"""Callback for further checks on a snapshot of the audited store and on the replayed store."""
 
 
 async def audit(
@@ -45,9 +42,9 @@ async def audit(
     watcher: Watcher = lambda _, __: None,
     compared: Compared = lambda _, __: None,
 ) -> AuditReport:
-    """Audit the store at `path`. watcher: told the sequence reached, and the last.
+    """Audit the store at `path`. `watcher` is called with the current and the last block sequence.
 
-    Raises SettingsError and StoreError where it cannot be read, and is of no other use then.
+    Raises SettingsError or StoreError if the store cannot be read.
     """
     began = time.monotonic()
     with ExitStack() as stack:
@@ -91,7 +88,7 @@ class _Audit:
         self._limit: int | None = None
 
     async def replay(self, watcher: Watcher) -> Head:
-        """Apply all blocks anew, and compare what is noted of each."""
+        """Replay all blocks, comparing each with its stored record."""
         if self._keys.are_granted:
             register = stored_register(self._source.connection, self._register.genesis)
             self._grants = Grants(self._source, register, self._keys.ring.keys)
@@ -99,14 +96,14 @@ class _Audit:
         application = EntryApplier(self._handlers)
         application.learn_stored(self._scratch.connection)
         if self._keys.are_granted:
-            self._keys.ring.keys = no_keys().ring.keys  # all that they open is open
+            self._keys.ring.keys = no_keys().ring.keys  # everything they decrypt is preloaded
         run = Replay(self._source, self._scratch, self.notes, watcher)
         head = await run.run(application)
         self._limit = run.limit
         return head
 
     def compare(self) -> list[RelationshipAudit]:
-        """Compare all other tables; how far the contract was replayed."""
+        """Compare all other tables, and return how far matching was replayed."""
         for table in PUBLIC:
             self._compare(table)
         self._judge_checkpoints()
@@ -130,12 +127,12 @@ class _Audit:
 
     @property
     def _opens(self) -> bool:
-        """Whether there is something to compare: a node without keys must have read nothing, too."""
+        """Whether to compare decrypted data. A node without keys must have decrypted nothing."""
         return self._keys.is_own or self._keys.open_something or self._keys.are_granted
 
     @property
     def _end(self) -> int:
-        """The position before which the replay is what the ledger gives."""
+        """The position before which the replay is reliable."""
         return _EVERYTHING if self._limit is None else self._limit
 
     def _compare(self, table: Table, reaches: Reaches | None = None) -> None:
@@ -147,7 +144,7 @@ class _Audit:
                 self.notes.find(table.name, text, position=position)
 
     def _judge_checkpoints(self) -> None:
-        """A member that has signed another ledger, or another state, than its archive gives."""
+        """Report members that signed a ledger or state different from the archive's."""
         query = (
             "SELECT position, sp, size FROM checkpoint WHERE agrees = 0 AND position < ? ORDER BY position"
         )
@@ -156,7 +153,7 @@ class _Audit:
             self.notes.find("checkpoint", text, position=position)
 
     def _judge_attestations(self, reaches: Reaches) -> None:
-        """A node that came to something else than the replay."""
+        """Report nodes that attested a decision different from the replay's."""
         query = (
             "SELECT position, key_id, sp, attested.contract FROM attested JOIN decided USING (position)"
             " WHERE attested.digest <> decided.digest AND position < ? ORDER BY position, sp"
@@ -168,7 +165,7 @@ class _Audit:
             self.notes.find("attested", text, position=position)
 
     def _judge_contract(self) -> None:
-        """Say so where the store's outcomes are another contract's: they must differ then."""
+        """Note if differences may come from a matching version that this release lacks."""
         if not {"decided", "outcome", "attested"} & {one.subject for one in self.notes.findings}:
             return
         query = "SELECT DISTINCT contract FROM decided ORDER BY contract LIMIT 10"

@@ -1,8 +1,7 @@
-"""How far a replay can be compared with a store, relationship by relationship: never more is claimed.
+"""Determine, for each broker-investor relationship, how far a replay can be compared with the store.
 
-A node reads a relationship with all its secrets. Where the keys of an audit do not open them all, or a day
-of it was destroyed since, what follows depends on what cannot be read any more: what is equal there is right,
-and what differs says nothing.
+Matching needs all of a relationship's day secrets. If the audit's keys do not open one, or a day was
+destroyed, later results depend on unreadable data: equal rows are correct, but differences prove nothing.
 """
 
 import datetime
@@ -26,9 +25,9 @@ _NOTHING = 0
 
 @dataclass(slots=True)
 class Reach:
-    """limit: the size up to which the replay must equal the store; None where all must. reason: why not all.
+    """The ledger position up to which one relationship's replay must equal the store.
 
-    differing: how many rows differ beyond it, which says nothing.
+    limit: None if all must be equal. reason: why there is a limit. differing: harmless differences beyond it.
     """
 
     limit: int | None = None
@@ -37,7 +36,7 @@ class Reach:
 
 
 class Reaches:
-    """Of all relationships that the store or the replay knows of."""
+    """The replay limits of all relationships known to the store or the replay."""
 
     def __init__(
         self,
@@ -65,7 +64,7 @@ class Reaches:
         self.unknown: Counter[str] = Counter()
 
     def must_be_equal(self, table: Table, pair: Pair) -> bool:
-        """Whether a difference means that something is wrong; where it does not, it is counted."""
+        """Return whether a differing row is an error; count it if it is beyond the replay limit."""
         position = pair.row.get("position")
         relationship = self._relationship(table, pair)
         if relationship is None:
@@ -81,13 +80,13 @@ class Reaches:
         return False
 
     def can_judge(self, key_id: bytes, position: int) -> bool:
-        """Whether what the replay gives at a position is what it must be."""
+        """Return whether the replay is reliable at a position, for the relationship of `key_id`."""
         secret = self._secrets.by_id(key_id)
         reach = self._of.get((secret.broker, secret.investor)) if secret is not None else None
         return reach is None or reach.limit is None or position < reach.limit
 
     def told(self) -> list[RelationshipAudit]:
-        """How far the contract was replayed for each."""
+        """Report for each relationship how far matching was replayed."""
         return [
             RelationshipAudit(
                 broker=broker,
@@ -115,14 +114,14 @@ class Reaches:
         return Reach()
 
     def _unknown_rules(self, relationship: Relationship) -> Reach | None:
-        """Up to where the rules are known; None where all are."""
+        """Return the limit set by the first rules that were not granted; None if all were."""
         for position, act in self._register.agreed.versions(*relationship):
             if not self._register.agreed.is_known(act):
                 return Reach(position, f"its rules, version {act.version}, were not granted")
         return None
 
     def _missing(self, relationship: Relationship, ours: Any) -> str:
-        """Why these keys do not open a relationship from its first secret on; empty where they do."""
+        """Explain why the keys do not open a relationship from its start; empty if they do."""
         if ours is not None and ours[1]:
             return ""
         granted = self._granted.get(relationship)
@@ -162,7 +161,7 @@ class Reaches:
         return (secret.broker, secret.investor) if secret is not None else None
 
     def _key_at(self, position: int | None) -> bytes | None:
-        """The secret under which something was said at a position, by either store."""
+        """Return the key id of the submission at a position, from either store."""
         for connection in (self._own, self._stored):
             rows = each(connection, "SELECT key_id FROM decided WHERE position = ?", position)
             key_id = rows[0][0] if rows else said_table.key_at(connection, position)
@@ -187,7 +186,7 @@ class Reaches:
 
 
 def _halted(stored: sqlite3.Connection, own: sqlite3.Connection) -> Reach:
-    """Up to where both sides had the contracts that were chosen, and contracts were not stopped."""
+    """Return the limit from which the node or the replay could not match."""
     reasons = (
         (
             stored,

@@ -1,9 +1,8 @@
-"""What was granted to a later reader, found before the archive is applied.
+"""Collect the day secrets granted to an auditor, before the archive is replayed.
 
-Grants stand long after what they open. With the secrets in place from the first entry on, each entry is
-opened where it stands, as it was at the nodes. Secrets without a gap, from the first of a relationship on,
-let the contract be replayed; what a secret beyond a gap opens can be compared with what the store says was
-said, and no more.
+A grant is recorded long after the entries it decrypts, so the secrets are loaded first. Matching can be
+replayed with an unbroken chain of secrets from the start of a relationship. Secrets after a gap only allow
+decrypted submissions to be compared with the stored ones.
 """
 
 import sqlite3
@@ -34,14 +33,14 @@ _GRANTING = (bytes([EntryKind.GRANT]), bytes([EntryKind.DOCUMENT]))
 
 
 class Granted(NamedTuple):
-    """What was granted of a relationship. chain: from its first secret on, without a gap. beyond: others."""
+    """A relationship's granted day secrets. chain: unbroken from the first. beyond: after a gap."""
 
     chain: tuple[DaySecret, ...]
     beyond: tuple[DaySecret, ...]
 
 
 class Grants:
-    """All that the archive grants to the holder of some keys."""
+    """All day secrets and documents that an archive grants to the holder of some keys."""
 
     def __init__(self, source: Source, register: Register, keys: NodeKeys) -> None:
         self._network = register.id
@@ -51,7 +50,7 @@ class Grants:
         self._documents: dict[bytes, tuple[bytes, int]] = {}
         for row in source.all_blocks():
             for number, raw in enumerate(row.raw_entries()):
-                with suppress(EntryInvalidError, SealingError):  # nodes pass over it, too
+                with suppress(EntryInvalidError, SealingError):  # nodes ignore it too
                     entry = decode_entry(raw) if raw[1:2] in _GRANTING else None
                     if isinstance(entry, GrantEntry):
                         self._take(entry, row.sp or "", row.first + number)
@@ -60,7 +59,7 @@ class Grants:
         self.by_relationship = _chained(secret for secret, *_ in self._found.values())
 
     def put_into(self, connection: sqlite3.Connection) -> None:
-        """Let a store that is still empty know the secrets and documents that the contract is replayed by."""
+        """Load the secrets and documents needed to replay matching into an empty store."""
         for name, (raw, position) in self._documents.items():
             store_document(connection, name, raw, position)
         for (broker, investor), granted in self.by_relationship.items():
@@ -73,7 +72,7 @@ class Grants:
                 store_chain(connection, (broker, investor), chain)
 
     def compare_beyond(self, source: Source, notes: AuditNotes) -> None:
-        """Compare what the secrets beyond gaps open with what the store says was said there."""
+        """Decrypt submissions with the secrets after a gap, and compare them with the stored ones."""
         for granted in self.by_relationship.values():
             for secret in granted.beyond:
                 for row in said_table.rows_with_key(source.connection, secret.key_id):
@@ -86,7 +85,7 @@ class Grants:
     def _take_document(self, entry: DocumentEntry, raw: bytes, position: int) -> None:
         keys = {name: [own.encryption.private] for name, own in self._keys.institutions.items()}
         document = open_document(entry, self._network, keys)
-        if document is not None and not is_own(document):  # no contract needs those
+        if document is not None and not is_own(document):  # matching needs no private ones
             self._documents.setdefault(entry.document_id, (raw, position))
 
     def _take(self, entry: GrantEntry, sp: str, position: int) -> None:
@@ -107,7 +106,7 @@ def _chained(secrets: Iterable[DaySecret]) -> dict[Relationship, Granted]:
 
 
 def _granted(after: dict[bytes, DaySecret]) -> Granted:
-    """after: secrets by the one that each follows."""
+    """Split secrets, keyed by their predecessor, into the unbroken chain and the rest."""
     chain: list[DaySecret] = []
     last = FIRST
     while last in after:
@@ -117,7 +116,7 @@ def _granted(after: dict[bytes, DaySecret]) -> Granted:
 
 
 def _opened(raw: bytes | None, secret: DaySecret, sp: str) -> str | None:
-    """What is sealed in an entry, as a store keeps it; None where this secret does not open it."""
+    """Decrypt an entry to the text that a store holds; None if this secret does not open it."""
     with suppress(EntryInvalidError, SealingError):
         entry = decode_entry(raw) if raw is not None else None
         if isinstance(entry, SealedEntry):

@@ -17,15 +17,15 @@ from node.network.network_file import Network
 from node.setup.key_protection import protection
 from node.setup.settings import NodeSettings
 
-NOBODY = "auditor"  # stands for an SP's name; it acts for nobody
+NOBODY = "auditor"  # placeholder SP name that acts for no institution
 
 
 @dataclass(frozen=True, slots=True)
 class AuditKeys:
-    """Keys, and whose. told: in words. sp: as whose node the archive is applied.
+    """The keys that an audit decrypts with. sp: the service provider as which the archive is replayed.
 
-    is_own: they are those of the node whose archive it is, so that it must have read the same. are_granted:
-    they open grants alone.
+    is_own: the keys belong to the audited node, so the results must be equal. are_granted: the keys open only
+    grants.
     """
 
     told: str
@@ -36,23 +36,23 @@ class AuditKeys:
 
     @property
     def open_something(self) -> bool:
-        """Whether there are keys at all."""
+        """Whether there is any institution key to decrypt with."""
         return bool(self.ring.keys.institutions)
 
 
 def no_keys() -> AuditKeys:
-    """Nothing that is sealed is opened."""
+    """Return an empty key set, for an audit that decrypts nothing."""
     return AuditKeys("none", NOBODY, KeyRing(_only_reading({})))
 
 
 def own_keys(settings: NodeSettings, *, is_own: bool) -> AuditKeys:
-    """The keys of a node. is_own: for its own store. Raises KeyFileError, SecretFileError."""
+    """Load a node's keys. is_own: its own store is audited. Raises KeyFileError, SecretFileError."""
     ring = KeyRing.load(settings.keys_folder, protection(settings))
     return AuditKeys(f"those of {settings.sp}", settings.sp, ring, is_own=is_own)
 
 
 def keys_in(folder: Path, protected: Protection, network: Network) -> AuditKeys:
-    """The keys in a folder, a grantee's or a founding member's. Raises KeyFileError."""
+    """Load a grantee's or founding member's keys from a folder. Raises KeyFileError."""
     if not (folder / KEY_FILE).exists():
         ring = KeyRing.load(folder, protected)
         known_as = signing_text(ring.keys.signing.public_key())
@@ -65,5 +65,5 @@ def keys_in(folder: Path, protected: Protection, network: Network) -> AuditKeys:
 
 
 def _only_reading(institutions: dict[str, InstitutionKeys]) -> NodeKeys:
-    """Keys that have a signing key because keys have one; an audit signs nothing."""
+    """Build keys for decryption only. The signing key is a dummy: an audit signs nothing."""
     return NodeKeys(Ed25519PrivateKey.generate(), institutions)

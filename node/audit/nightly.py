@@ -1,10 +1,7 @@
-"""The nightly scrub: once a day at a time of the network's clock, beside the work of the node.
+"""Run a scrub (an integrity check of the archive) once a day, at a set time in the network's time zone.
 
-    await scrub_nightly(settings, network, store)         until cancelled
-
-The clock is asked each minute what day and time it is, so that a machine that slept or a clock that was set
-changes neither that it comes about nor that it comes about once. A node that was not running at that time
-makes up for it when it is started.
+The clock is polled each minute, so the scrub runs exactly once even if the machine slept or the clock was
+changed. A node that was down at that time runs the scrub when it starts.
 """
 
 import asyncio
@@ -31,7 +28,7 @@ from node.store.alarms import raise_alarm
 from node.store.store import STORE_FILE, Store, StoreError, read_store
 
 REPORT_FILE = "scrub.json"
-GENTLE_SHARE = 0.25  # of the time: the rest is the node's
+GENTLE_SHARE = 0.25  # fraction of the time that the scrub may use
 _MINUTE = 60.0
 _ONE_DAY = 1
 
@@ -42,7 +39,7 @@ Alarm = Callable[[ScrubReport], Awaitable[None]]
 
 
 async def scrub_nightly(settings: NodeSettings, network: Network, store: Store) -> None:
-    """Scrub each night until cancelled; what is found raises an alarm."""
+    """Scrub the archive every night until cancelled, and raise an alarm on findings."""
     path = settings.data_folder / STORE_FILE
 
     async def job() -> ScrubReport:
@@ -51,7 +48,7 @@ async def scrub_nightly(settings: NodeSettings, network: Network, store: Store) 
     async def alarm(report: ScrubReport) -> None:
         of_store = [one for one in report.findings if one.old_day is None]
         if not of_store:
-            return  # node.backup.watching_files tells of the files, until they are back
+            return  # node.backup.watching_files raises the alarm for archived days
         count, first = report.found - len(report.findings) + len(of_store), of_store[0].text
         text = CodedText("alarm_scrub", count=count, first=first)
         await store.write(lambda connection: raise_alarm(connection, "scrub", text))
@@ -69,9 +66,9 @@ async def nightly(
     clock: Callable[[], datetime] = lambda: datetime.now(UTC),
     minute: float = _MINUTE,
 ) -> NoReturn:
-    """Do `job` once a day at `at` in `zone`, keep its report, and tell `alarm` of one with findings.
+    """Run `job` daily at `at` in `zone`, save its report, and call `alarm` if it has findings.
 
-    clock, minute: the time now, and the seconds between two looks at it; others in tests.
+    clock, minute: the current time and the polling interval in seconds; tests replace them.
     """
     last = read_report(data_folder)
     done = last.began.astimezone(zone).date() if last else None
@@ -84,17 +81,17 @@ async def nightly(
 
 
 def is_due(now: datetime, at: time, done: date | None) -> bool:
-    """Whether the job of this day is to be done. now: local time. done: the day it was done last.
+    """Return whether today's scrub is due. now: local time. done: the date of the last run.
 
-    A clock that was set back over midnight finds it done tomorrow, and waits. One that had been wrong by more
-    must not keep it from being done until then.
+    A last run dated tomorrow (the clock was set back over midnight) counts as done. A date further ahead
+    comes from a wrong clock, and is ignored.
     """
     ahead = (done - now.date()).days if done is not None else None
     return now.time() >= at and (ahead is None or ahead < 0 or ahead > _ONE_DAY)
 
 
 def read_report(data_folder: Path) -> ScrubReport | None:
-    """What the last nightly scrub found; None where there was none."""
+    """Read the report of the last nightly scrub; None if there is none."""
     try:
         return ScrubReport.model_validate_json((data_folder / REPORT_FILE).read_bytes())
     except (OSError, ValidationError):
@@ -102,17 +99,17 @@ def read_report(data_folder: Path) -> ScrubReport | None:
 
 
 class _EndedError(Exception):
-    """The node ends: what the scrub has read so far is of no use."""
+    """Raised to abandon a scrub when the node stops."""
 
 
 Reader = Callable[[sqlite3.Connection], tuple[OpenBlock, Follow]]
-"""What opens the archive's blocks and follows them, made for the connection that a scrub reads through."""
+"""Factory for the callbacks that decode and verify blocks, given the scrub's connection."""
 
 
 async def gentle_scrub(path: Path, reader: Reader) -> ScrubReport:
-    """Scrub a store in a thread that mostly sleeps. Raises StoreError.
+    """Scrub a store in a throttled thread. Raises StoreError.
 
-    When cancelled it returns once that thread has let go of the store: whoever closes it then is alone.
+    On cancellation, wait until the thread has released the store, so that the caller can close it.
     """
     ended = threading.Event()
     reading: list[sqlite3.Connection] = []
@@ -136,12 +133,12 @@ async def gentle_scrub(path: Path, reader: Reader) -> ScrubReport:
             with suppress(sqlite3.ProgrammingError):  # it is closed
                 connection.interrupt()
         await asyncio.wait([working])
-        working.exception()  # looked at, so that asyncio does not complain: it ended as it was told
+        working.exception()  # retrieve the expected exception, so that asyncio does not log it
         raise
 
 
 async def _scrubbed(data_folder: Path, job: Job, alarm: Alarm) -> None:
-    """Do the job; that it could not be done is a finding too."""
+    """Run the scrub and save its report. A failure to run counts as a finding."""
     try:
         report = await job()
     except (StoreError, OSError, sqlite3.Error) as error:

@@ -1,8 +1,7 @@
-"""An archive applied anew, by the code that applies the ledger, and each of its blocks compared with it.
+"""Replay an archive through the node's own ledger code, and compare each block with the audited store.
 
-The blocks stand in for the ledger: node.replica.replica reads them in order into an empty store, checks
-signatures, numbers and places, and hands the entries on. What it writes of each block is what the audited
-store must say.
+The archive stands in for the ledger: node.replica.replica reads its blocks into an empty store and checks
+signatures, numbers and positions. The rows it writes must equal those of the audited store.
 """
 
 import asyncio
@@ -27,7 +26,7 @@ from node.replica.application import EntryApplier
 from node.replica.replica import Head, Progress, Replica, Watcher, head
 from node.store.store import each
 
-# The KEY entries of the ledger, which say in clear for what day they are, to know what could not be opened.
+# The ledger's KEY entries with their unencrypted days, to tell which days could not be decrypted.
 KEY_TABLE = "CREATE TEMP TABLE key_entry (position INTEGER PRIMARY KEY, key_id BLOB, day TEXT)"
 
 _NEVER = 2**63 - 1
@@ -44,14 +43,14 @@ _IN_WORDS = {
 
 
 class Expected(NamedTuple):
-    """What the audited store says of a block. columns: in the order of _COMPARED. kinds: of its entries."""
+    """A block as the audited store records it. columns: ordered as _COMPARED. kinds: entry kinds."""
 
     columns: tuple[Any, ...]
     kinds: tuple[int, ...]
 
 
 class Replay:
-    """One archive, applied anew."""
+    """A replay of one archive into a scratch store, which notes every differing block."""
 
     def __init__(self, source: Source, into: Scratch, notes: AuditNotes, watcher: Watcher) -> None:
         self._source = source
@@ -71,10 +70,10 @@ class Replay:
         into.connection.execute(KEY_TABLE)
 
     async def run(self, application: EntryApplier) -> Head:
-        """Apply all, and compare."""
+        """Apply and compare all blocks, and return the ledger head reached."""
         self._register = application.register
         replica = Replica(
-            sp="",  # nobody's: own blocks would have to be known to the outbox
+            sp="",  # no SP: its own blocks would have to be in the outbox
             register=application.register,
             store=self._scratch,
             ledger=_Archive(self),
@@ -99,7 +98,7 @@ class Replay:
 
     @property
     def limit(self) -> int | None:
-        """The size up to which the archive could be followed; None where that is all of it."""
+        """The ledger size at which the replay had to stop; None if it covered the whole archive."""
         return self._reached().size if self._have_parted or self._is_broken else None
 
     def next_block(self, after: int) -> StoredBlock | None:
@@ -118,7 +117,7 @@ class Replay:
         return row
 
     def applied(self, sequence: int) -> None:
-        """Compare what was applied up to a sequence with what the audited store says of it."""
+        """Compare the blocks applied up to `sequence` with the audited store's records."""
         query = f"{_APPLIED} AND sequence <= ? ORDER BY sequence"
         for number, *own in each(self._scratch.connection, query, self._applied, sequence):
             if not self._have_parted:
@@ -156,7 +155,7 @@ class Replay:
             self._scratch.connection.execute("INSERT OR IGNORE INTO temp.key_entry VALUES (?, ?, ?)", values)
 
     def _compare(self, sequence: int, stored: Expected, own: tuple[Any, ...]) -> None:
-        """Compare one block. Once two in a row stand elsewhere than they are said to, no other can be."""
+        """Compare one block. After two misplaced blocks in a row, stop comparing."""
         differing = [i for i, name in enumerate(_COMPARED) if stored.columns[i] != own[i]]
         if not {_FIRST, _ENTRIES} & set(differing):
             self._moved = None
@@ -179,7 +178,7 @@ class Replay:
         self._ended.set()
 
     def _take_stock(self, first: int, stored: Expected) -> None:
-        """Count the entries of a block that counts, and look whether its checkpoints are signed rightly."""
+        """Count a valid block's entries, and verify its checkpoints' signatures."""
         for number, kind in enumerate(stored.kinds):
             self._notes.entries[_NAMES.get(kind, "of no known kind")] += 1
             sp = stored.columns[_SP]
@@ -188,7 +187,7 @@ class Replay:
                 self._notes.find("checkpoint", text, position=first + number)
 
     def _is_taken(self, position: int, sp: str) -> bool:
-        """Whether a checkpoint counts, or its author's key was replaced while it was under way."""
+        """Return whether a checkpoint was accepted, or signed with a key replaced meanwhile."""
         query = "SELECT 1 FROM checkpoint WHERE position = ?"
         if self._scratch.connection.execute(query, (position,)).fetchone() is not None:
             return True
@@ -201,7 +200,7 @@ class Replay:
             self._ended.set()
 
     def _look_at_the_rest(self) -> None:
-        """Where the archive could be followed no further, look at least at the digests of what remains."""
+        """Check the digests of the blocks beyond the point where the replay stopped."""
         if self.limit is None:
             return
         after = self._reached().sequence
@@ -220,14 +219,14 @@ class Replay:
 
 
 class _Steps(Progress):
-    """Told by the replica of each batch that it has applied."""
+    """Progress listener that compares each batch the replica has applied."""
 
     def __init__(self, replay: Replay) -> None:
         super().__init__()
         self._replay = replay
 
     def begin(self, start: int, target: int) -> None:
-        """There is nothing to say: the replica knows no end."""
+        """Do nothing: the replay has no target."""
 
     def note(self, sequence: int) -> None:
         """See Progress."""
@@ -235,7 +234,7 @@ class _Steps(Progress):
 
 
 class _Archive:
-    """The blocks of a store as a Ledger: nothing is added to it, and nobody is there to ask."""
+    """A read-only Ledger over a store's archived blocks, with no members to query."""
 
     def __init__(self, replay: Replay) -> None:
         self._replay = replay
@@ -252,7 +251,7 @@ class _Archive:
         await asyncio.Event().wait()
 
     async def head(self) -> int:
-        """Beyond what there is: a replica that has not caught up neither signs nor attests."""
+        """Return an unreachable head, so that the replica never signs or attests."""
         return _NEVER
 
     async def ask(self, sp: str, question: bytes) -> bytes:  # noqa: ARG002 - as a Ledger has them

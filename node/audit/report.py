@@ -1,16 +1,16 @@
-"""What an audit has checked, what it could not check, and what it found, as it is printed and kept."""
+"""The audit report: checks made, checks skipped and findings."""
 
 from collections import Counter
 
 from node.base.printed import PrintedModel
 
-FINDINGS_MAX = 100  # of one subject: the first ones say what has happened
+FINDINGS_MAX = 100  # per subject; the first ones show what happened
 
 
 class AuditFinding(PrintedModel):
-    """Something that is not as it must be. sequence: of the block; position: of the entry; None for neither.
+    """An inconsistency found by an audit. sequence: of the block. position: of the entry.
 
-    subject: "block", "tree", or the table of the store.
+    subject: "block", "tree", or the name of a store table.
     """
 
     subject: str
@@ -32,12 +32,11 @@ class RelationshipAudit(PrintedModel):
 
 
 class AuditReport(PrintedModel):
-    """What was checked and found.
+    """The result of an archive audit.
 
-    network_id, root: hexadecimal. keys: whose. sequence, size, root: up to where the archive was applied
-    anew, and the root of the tree over its entries. entries: by kind. checked: how many of what were found
-    right. passed_over: blocks that do not count, by their fault. not_checked: sentences. findings: at most
-    100 of each subject; found: how many in all.
+    network_id, root: hexadecimal. keys: their owner. sequence, size, root: the last block, entry count and
+    Merkle root replayed. entries: counts by kind. checked: counts of correct items. passed_over: ignored
+    blocks, by fault. not_checked: explanations. findings: at most 100 per subject. found: their total.
     """
 
     archive: str
@@ -59,7 +58,7 @@ class AuditReport(PrintedModel):
 
 
 class AuditNotes:
-    """What an audit notes while it goes on. entries, checked, passed_over: counts by what."""
+    """Collector of the counts and findings of a running audit."""
 
     def __init__(self) -> None:
         self.entries: Counter[str] = Counter()
@@ -77,7 +76,7 @@ class AuditNotes:
     def find(
         self, subject: str, text: str, *, sequence: int | None = None, position: int | None = None
     ) -> None:
-        """Note a finding; beyond the first 100 of a subject, that there is one more."""
+        """Record a finding; beyond the first 100 of a subject, only count it."""
         self._found[subject] += 1
         if self._found[subject] <= FINDINGS_MAX:
             self.findings.append(

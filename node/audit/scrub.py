@@ -1,10 +1,7 @@
-"""The whole archive read again: whether every block is still what was ordered, and opens as it did.
+"""Scrub an archive: reread every block and check that it is unchanged and still decodes.
 
-    open_block, follow = following(network, connection)         (node.audit.scrub_following)
-    scrub(connection, open_block, follow=follow) -> ScrubReport
-
-Beside a running node it reads in short pieces, each in a transaction of its own, up to the block that was the
-last when it began. It writes nothing.
+The scrub writes nothing. It reads in short transactions, so the node may be running, and stops at the block
+that was last when it began.
 """
 
 import sqlite3
@@ -29,18 +26,17 @@ _EVERYTHING = 2**63
 _COLUMNS = "sequence, block, digest, sp, seq, first, entries, fault"
 
 OpenBlock = Callable[[bytes], Block]
-"""The block in these bytes, or BlockInvalidError. Asked in the ledger's order: it may know past members."""
+"""Decoder of a block; raises BlockInvalidError. Called in ledger order, so it can track membership."""
 Follow = Callable[[int, int, Block], Iterable[str]]
-"""Told of each block that counts and is as it was: its sequence, the position of its first entry, itself.
-Gives sentences about what is wrong with it."""
+"""Extra check of each valid block: takes its sequence, first position and content; returns errors."""
 Rest = Callable[[float], None]
-"""Called between two reads with the seconds that the last one took. What it raises ends the scrub."""
+"""Callback between reads, given the last read's duration in seconds. It may raise to stop the scrub."""
 
 
 class ScrubFinding(PrintedModel):
-    """Something that is not as it should be. sequence: of the block, None where it is about no block.
+    """Damage found by a scrub. sequence: of the affected block, if any.
 
-    old_day: whose file is missing or damaged; None where it is about the store.
+    old_day: the archived day whose file is missing or damaged; None if the damage is in the store.
     """
 
     sequence: int | None
@@ -49,10 +45,10 @@ class ScrubFinding(PrintedModel):
 
 
 class ScrubReport(PrintedModel):
-    """What a scrub has read and found.
+    """The result of a scrub, an integrity check that rereads the archive.
 
-    blocks, entries, bytes: of the archive, as far as it was followed from its first block. messages: raw
-    messages of clients. findings: at most 1,000; found: how many in all.
+    blocks, entries, bytes: the amount read, from the first block on. messages: the number of raw client
+    messages. findings: at most 1,000. found: their total.
     """
 
     began: datetime
@@ -66,7 +62,7 @@ class ScrubReport(PrintedModel):
 
 
 def follow_nothing(sequence: int, first: int, block: Block) -> Iterable[str]:  # noqa: ARG001 - as a Follow has them
-    """Find nothing wrong with any block."""
+    """Accept every block; the default for a scrub's extra block check."""
     return ()
 
 
@@ -78,7 +74,7 @@ def scrub(
     progress: Callable[[int, int], None] = lambda _, __: None,
     rest: Rest = lambda _: None,
 ) -> ScrubReport:
-    """Read all again. progress: told the sequence reached, and the last one. Raises what `rest` raises."""
+    """Reread and verify a store. progress: gets the current and last sequence. `rest` may raise to abort."""
     began, start = datetime.now(UTC), time.monotonic()
     run = _Scrub(connection, open_block, follow, rest)
     if run.sealed_days():
@@ -100,7 +96,7 @@ def scrub(
 
 @dataclass(slots=True)
 class _Scrub:
-    """What was read so far. size: entries that count. numbers: the last of each SP's blocks that count."""
+    """The state of a running scrub. size: valid entries. numbers: each SP's last valid block number."""
 
     connection: sqlite3.Connection
     open_block: OpenBlock
@@ -194,7 +190,7 @@ class _Scrub:
     def differences(
         self, sequence: int, raw: bytes, noted: tuple[str | None, int | None, int, int], fault: str | None
     ) -> Iterator[str]:
-        """How a block is other than was noted: its SP, number, first position, entries that count, fault."""
+        """Describe how a block differs from its recorded SP, number, position, count and fault."""
         sp, seq, first, entries = noted
         if first != self.size:
             yield f"its first entry is noted at position {first}, and {self.size} come before it"
@@ -214,7 +210,7 @@ class _Scrub:
             yield from self.follow(sequence, self.size, block)
 
     def rest_of_store(self) -> None:
-        """Check what clients sent against its digests, and what SQLite has built around it all."""
+        """Check raw client messages against their digests, and run SQLite's integrity check."""
         try:
             (self.messages,) = self.connection.execute("SELECT COUNT(*) FROM raw").fetchone()
             tables = each(self.connection, "SELECT name FROM sqlite_master WHERE type = 'table'")

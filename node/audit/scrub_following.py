@@ -1,4 +1,4 @@
-"""What a scrub knows as it goes: who was a member at each block, and what the tree must hold."""
+"""Verify blocks during a scrub, against the membership of their time and the Merkle tree."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -15,13 +15,13 @@ from node.replica.application import day_of
 
 
 def following(network: Network, connection: sqlite3.Connection) -> tuple[OpenBlock, Follow]:
-    """What opens and follows the blocks of the store that `connection` reads."""
+    """Return the callbacks with which a scrub decodes and verifies a store's blocks."""
     known = Following(network, connection)
     return known.open_block, known.follow
 
 
 class Following:
-    """Follows an archive from its first block. connection: to the store, where its tree lies."""
+    """Verifier of an archive's blocks in order, which tracks membership and checks the Merkle tree."""
 
     def __init__(self, network: Network, connection: sqlite3.Connection) -> None:
         self._register = Register(network)
@@ -29,18 +29,18 @@ class Following:
         self._tile: tuple[int, bytes] = (-1, b"")
 
     def open_block(self, raw: bytes) -> Block:
-        """The block, signed by a member of its time, else BlockInvalidError."""
+        """Decode a block. Raises BlockInvalidError unless a member at that time signed it."""
         return open_block(raw, self._register.signing_keys, self._register.id)
 
     def follow(self, _: int, first: int, block: Block) -> Iterator[str]:
-        """Take a block that counts, and tell where the tree's leaves are not its entries'."""
+        """Apply a block's governance acts, and yield an error for each wrong Merkle leaf."""
         for number, raw in enumerate(block.entries):
             if self._leaf(first + number) != entry_leaf(block.sp, block.seq, number, raw):
                 yield f"the tree has another leaf at position {first + number}"
             self._take(block, first + number, raw)
 
     def _take(self, block: Block, position: int, raw: bytes) -> None:
-        with suppress(EntryInvalidError, ActInvalidError, ActRefusedError):  # passed over then, and now
+        with suppress(EntryInvalidError, ActInvalidError, ActRefusedError):  # the node ignored it too
             entry = decode_entry(raw)
             if isinstance(entry, ActEntry):
                 day = day_of(block, self._register.genesis.time_zone)

@@ -1,10 +1,8 @@
-"""The two stores of an audit: the one that is audited, and an empty one that its archive is applied to anew.
+"""The two stores of an audit: the audited one, and a temporary one into which its archive is replayed.
 
-    with source_at(path, network) as source, scratch() as own: ...
-
-The first is read, never written, also beside a node that runs on it. Its archive only grows, so that it is
-read in short pieces, which hold up nobody; its tables change, so that they are read as of one moment, which
-begins with `freeze`. The second lives as long as the audit.
+The audited store is never written, and its node may be running. Its archive only grows, so it is read in
+short transactions that block nobody. Its other tables change, so they are read from one snapshot, which
+begins with `freeze`.
 """
 
 import sqlite3
@@ -24,7 +22,7 @@ from node.store.store import STORE_FILE, Job, Result, Store, each, read_store, s
 
 CHUNK_BLOCKS = 32  # of at most 900 KiB
 
-_BLOCKS = (  # with types for certain, also where the file is damaged
+_BLOCKS = (  # the casts fix the types even in a damaged file
     "SELECT sequence, CAST(block AS BLOB), digest, sp, seq, CAST(first AS INTEGER), CAST(entries AS INTEGER),"
     " fault, state, time FROM archive WHERE sequence > ? ORDER BY sequence LIMIT ?"
 )
@@ -45,7 +43,7 @@ class StoredBlock(NamedTuple):
     time: int
 
     def raw_entries(self) -> list[bytes]:
-        """Its entries, if it is said to count; none where it cannot be taken apart."""
+        """Return the block's encoded entries; none if it has a fault or cannot be decoded."""
         if self.fault is not None:
             return []
         try:
@@ -55,22 +53,22 @@ class StoredBlock(NamedTuple):
 
 
 class Source:
-    """One store."""
+    """Read-only access to the store being audited."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self.connection = connection
         self._is_frozen = False
 
     def height(self) -> int:
-        """The sequence of the last block, now."""
+        """Return the sequence of the last archived block."""
         return archive_table.last_sequence(self.connection)
 
     def blocks(self, after: int) -> list[StoredBlock]:
-        """The next blocks, a few."""
+        """Return the next few blocks after a sequence."""
         return [StoredBlock(*row) for row in each(self.connection, _BLOCKS, after, CHUNK_BLOCKS)]
 
     def all_blocks(self) -> Iterator[StoredBlock]:
-        """All of them, in order."""
+        """Yield all archived blocks in order."""
         after = 0
         while rows := self.blocks(after):
             yield from rows
@@ -83,7 +81,7 @@ class Source:
         return None
 
     def freeze(self) -> None:
-        """From here on, read as of one moment."""
+        """Begin a read transaction, so that all further reads see one snapshot."""
         if not self._is_frozen:
             self.connection.execute("BEGIN")
             each(self.connection, "SELECT COUNT(*) FROM chain")  # a transaction begins where it first reads
@@ -91,13 +89,13 @@ class Source:
 
     @property
     def is_frozen(self) -> bool:
-        """Whether it is read as of one moment."""
+        """Whether reads come from a fixed snapshot."""
         return self._is_frozen
 
 
 @contextmanager
 def source_at(path: Path, network: Network) -> Iterator[Source]:
-    """The store at `path`, of this network. Raises SettingsError, StoreError."""
+    """Open the store at `path`, which must belong to `network`. Raises SettingsError, StoreError."""
     if not path.is_file():
         raise SettingsError(f"{path} is no file: give the path of a node's yakujo.db, or of a copy")
     with closing(read_store(path)) as connection:
@@ -116,14 +114,14 @@ def source_at(path: Path, network: Network) -> Iterator[Source]:
 
 
 class Scratch(Store):
-    """A store whose jobs run at once, in the caller's thread, without waiting for the disk."""
+    """A temporary store for a replay: jobs run in the caller's thread, without syncing to disk."""
 
     def __init__(self, path: Path, connection: sqlite3.Connection) -> None:
         super().__init__(path)
         self.connection = connection
 
     async def write(self, job: Job[Result]) -> Result:
-        """What `job` returns, its transaction ended. Raises what it raises; the store is of no use then."""
+        """Run `job` in a transaction and return its result. If it raises, the store is unusable."""
         self.connection.execute("BEGIN")
         result = job(self.connection)
         self.connection.execute("COMMIT")
@@ -132,7 +130,7 @@ class Scratch(Store):
 
 @contextmanager
 def scratch() -> Iterator[Scratch]:
-    """An empty store in a folder of its own, which only this user may read, and which is gone at the end."""
+    """Create an empty store in a private temporary folder, which is deleted on exit."""
     with TemporaryDirectory(prefix="yakujo-audit-") as folder:
         path = Path(folder) / STORE_FILE
         with closing(connect(path, "rwc")) as connection:

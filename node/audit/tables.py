@@ -13,12 +13,11 @@ from typing import Any, NamedTuple
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """A table and how it is compared.
+    """Rules for comparing one table between the audited and the replayed store.
 
-    row: one in words, from its columns. many: several in words. leave_out: columns that depend on more than
-    the archive. later: columns that later entries change. instead: an expression in the place of a column.
-    where: which rows are compared; within: which of them where the archive could be followed up to :size
-    alone, None where it is none then.
+    row: template that describes a row. many: plural noun for rows. leave_out: columns that do not follow from
+    the archive. later: columns that later entries change. instead: SQL that replaces a column. where: the
+    rows to compare. within: further filter if the replay stopped at :size; None skips the table then.
     """
 
     name: str
@@ -32,20 +31,20 @@ class Table:
 
 
 class Pair(NamedTuple):
-    """A row of both stores, by column; None where one of them does not have it."""
+    """One row in the audited (`stored`) and the replayed (`own`) store; None where it is missing."""
 
     stored: dict[str, Any] | None
     own: dict[str, Any] | None
 
     @property
     def row(self) -> dict[str, Any]:
-        """The row, from where there is one."""
+        """The replayed row, or the stored one if the replay has none."""
         found = self.own if self.own is not None else self.stored
         assert found is not None, "one of them has it"
         return found
 
     def difference(self) -> str:
-        """How the two differ, in words; empty where they do not."""
+        """Describe how the two rows differ; empty if they are equal."""
         if self.stored is None:
             return "it is missing from the store"
         if self.own is None:
@@ -58,7 +57,7 @@ _BELOW = "position < :size"
 _FAULT = {"fault": "fault IS NOT NULL"}  # releases may word it otherwise
 _FINALITY = {"finality": "CASE finality WHEN 'provisional' THEN 'open' ELSE finality END"}
 
-# What everybody can compute.
+# Tables that can be computed without keys.
 PUBLIC = (
     Table(
         "tile",
@@ -77,8 +76,8 @@ PUBLIC = (
     ),
 )
 
-# What a node has learned of its keys: for its own keys to compare. A wait that has ended, an attestation that
-# was queued, are no work of the ledger's.
+# Tables that depend on a node's keys, compared only with its own keys. Ended waits and queued attestations do
+# not follow from the ledger.
 LEARNED = (
     Table("chain", "the chain of secrets of {broker} and {investor}", "chains of secrets"),
     Table("day_key", "a day secret", "day secrets", within=_BELOW),
@@ -97,7 +96,7 @@ LEARNED = (
     Table("spoke", "the SP that {institution} spoke through last", "institutions that spoke"),
 )
 
-# What its secrets let a node read, and what the contract made of it.
+# Tables of decrypted submissions and their matching outcomes.
 READ = (
     Table("said", "the submission", "submissions", instead=_FAULT, within=_BELOW),
     Table("word", "a word about trade {trade}", "words about trades", within=_BELOW),
@@ -120,7 +119,7 @@ READ = (
 def differences(
     stored: sqlite3.Connection, own: sqlite3.Connection, table: Table, size: int | None, equal: Counter[str]
 ) -> Iterator[Pair]:
-    """The rows in which two stores differ. size: see Table.within. equal: counts those that are the same."""
+    """Yield a table's rows that differ between two stores, counting the others in `equal`."""
     if size is not None and table.within is None:
         return
     names, keys = _columns(own, table, has_limit=size is not None)

@@ -1,10 +1,5 @@
-"""Backups of a node: encrypted for one reader, and each only as large as what is new.
+"""Incremental encrypted backups of a node, and the archiving of past days into encrypted files.
 
-vault      a folder of encrypted pieces, each there once
-taking     a running node into a vault
-restoring  a node out of a vault
-
-sealing_days, nightly_sealing    old days of the store into sealed files, which node.store.sealed_days reads
-watching_files                   tells people while one of these files is missing or damaged
-gently                           work in threads that leave the machine to the node
+A backup goes into a `vault`, a folder of deduplicated encrypted chunks that only the holder of one private
+key can restore from. node.store.sealed_days reads the files of archived days.
 """

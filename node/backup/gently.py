@@ -1,4 +1,4 @@
-"""Work in threads, beside a node that has better things to do."""
+"""Run background work in threads, throttled so that it does not slow the node."""
 
 import asyncio
 import threading
@@ -6,30 +6,30 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
-GENTLE_SHARE = 0.25  # of the time: the rest is the node's
+GENTLE_SHARE = 0.25  # the share of time spent working; the rest is the node's
 
 Found = TypeVar("Found")
 
 
 class _EndedError(Exception):
-    """The node ends: what the thread has not done waits."""
+    """The node is stopping, so the thread abandons its work."""
 
 
 class Gently:
-    """Works in threads that mostly sleep, and lets go of the store before the node closes it."""
+    """Runs work in a thread that mostly sleeps, and stops it before the node closes the store."""
 
     def __init__(self) -> None:
         self._ended = threading.Event()
         self._began = time.monotonic()
 
     def pause(self) -> None:
-        """Let others have the processor and the disk."""
+        """Sleep in proportion to the time just worked. Raises once the runner is cancelled."""
         if self._ended.wait((time.monotonic() - self._began) * (1 / GENTLE_SHARE - 1)):
             raise _EndedError
         self._began = time.monotonic()
 
     async def run(self, work: Callable[[], Found]) -> Found:
-        """What `work` returns, which calls `pause` now and then."""
+        """Run `work` in a thread and return its result. It should call `pause` regularly."""
         self._began = time.monotonic()
         working = asyncio.get_running_loop().run_in_executor(None, work)
         try:
@@ -37,5 +37,5 @@ class Gently:
         except asyncio.CancelledError:
             self._ended.set()
             await asyncio.wait([working])
-            working.exception()  # looked at, so that asyncio does not complain: it ended as it was told
+            working.exception()  # retrieve the expected error, so that asyncio does not log it
             raise

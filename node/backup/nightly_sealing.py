@@ -1,4 +1,4 @@
-"""Seals old days at night, where node.toml has [old_days]."""
+"""Archive past days every night, if node.toml has [old_days]."""
 
 import asyncio
 import sqlite3
@@ -32,7 +32,7 @@ async def seal_nightly(
     clock: Callable[[], datetime] = lambda: datetime.now(UTC),
     minute: float = _MINUTE,
 ) -> None:
-    """Seal what is old enough each night until cancelled; at once over where nothing is to be sealed."""
+    """Archive the days that are old enough each night, until cancelled. Return if not configured."""
     wanted, zone = settings.old_days, ZoneInfo(time_zone)
     if wanted is None:
         return
@@ -50,7 +50,7 @@ async def seal_nightly(
                 if not is_done:
                     continue
             except FolderAwayError:
-                pass  # node.backup.watching_files tells of it, and it may be back in a minute
+                pass  # node.backup.watching_files raises the alarm; it may be back in a minute
             except (YakujoError, OSError, sqlite3.Error) as error:
                 is_done, text = True, CodedText("alarm_sealing_failed", reason=error)
                 await store.write(partial(raise_alarm, key=ALARM, text=text))

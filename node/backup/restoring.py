@@ -1,4 +1,4 @@
-"""Brings a node back out of a vault, into a folder of its own."""
+"""Restore a node from a backup vault into a new folder."""
 
 import os
 import re
@@ -17,9 +17,9 @@ from node.setup.node_folder import NODE_FILE
 def bring_back(
     vault: Vault, name: str | None, folder: Path, progress: Callable[[int, int], None] = lambda _, __: None
 ) -> Backup:
-    """Write the files of a backup, the newest if none is named, into an empty folder. Raises VaultError.
+    """Write a backup's files, by default the newest's, into an empty folder. Raises VaultError.
 
-    The node that comes of them adds its backups to the same vault. Where one cannot be written, none stays.
+    The restored node adds its backups to the same vault. If any file cannot be written, none is left.
     """
     names = vault.backups()
     if not names or name not in (None, *names):
@@ -42,9 +42,9 @@ def bring_back(
 
 
 def use_own_folders(folder: Path) -> tuple[str, ...]:
-    """Have a node that was brought back use its own store and keys, wherever they lay before.
+    """Point a restored node's data_folder and keys_folder at its own folder, and list the changes.
 
-    The old folders may be gone, or another node's by now. Returns what has changed in its settings.
+    The old folders may be gone, or belong to another node by now.
     """
     path = folder / NODE_FILE
     text, changed = text_of(path.read_bytes()), list[str]()

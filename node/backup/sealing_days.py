@@ -1,11 +1,9 @@
-"""Moves what only archives need of an old day into one sealed file, and gives its room in the store back.
+"""Move a past day's raw messages, deliveries and blocks into one encrypted file, freeing the store's space.
 
-    await seal_next(settings, zone, store, today)     the next day that is old enough, if there is one
-
-First the file is written, synced, and read back. Then the store records it. Only then is each message and
-ledger block read out of the file, compared, and emptied in the store, some at a time. A kill at any moment
-leaves each of them in the store, in the file, or in both, and the next night goes on. What clients have not
-taken yet, parts that wait for others, and the newest block of each member stay in the store.
+The file is written, synced and read back before the store records it. Only then is each item read from the
+file, compared, and emptied in the store, in batches. After a kill each item is in the store, the file or
+both, and the next night continues. Undelivered answers, parts that wait for others, and each member's newest
+block stay in the store.
 """
 
 import hashlib
@@ -52,8 +50,8 @@ BYTES_AT_ONCE = 2**21
 _TIMES = {"raw": "received", "delivery": "queued", BLOCKS: "time"}
 _COPIED_BYTES = 2**20
 
-# Which rows may go. The others may be read again: to put the parts of a message together, to publish what a
-# lost ledger lacks, and to deliver.
+# The rows that may be archived. The others are still needed: to put the parts of a message together, to
+# publish what a lost ledger lacks, and to deliver.
 _IS_ON_LEDGER = "id IN (SELECT raw FROM submission JOIN said USING (source) WHERE raw = id)"
 _IS_DONE = f"CASE state WHEN 'ordered' THEN {_IS_ON_LEDGER} ELSE state = 'answered' END"
 _MAY_GO = {
@@ -67,10 +65,7 @@ log = structlog.get_logger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class OldDay:
-    """A day that is to be sealed.
-
-    after, upto: the numbers of its rows in each table. newest: the blocks that stay.
-    """
+    """A day that is due for archiving. after, upto: its row id range per table. newest: blocks that stay."""
 
     date: date
     after: dict[str, int]
@@ -79,13 +74,13 @@ class OldDay:
 
 
 class FolderAwayError(SealedDayError):
-    """The folder of old days is not there now."""
+    """The folder for archived days is unreadable or not mounted."""
 
 
 async def seal_next(
     settings: NodeSettings, wanted: OldDaysSettings, zone: ZoneInfo, store: Store, today: date
 ) -> date | None:
-    """Seal the oldest day that is old enough, or go on with one that was begun; which one it was.
+    """Archive the oldest day that is due, or finish a begun one. Return its date; None if none is due.
 
     Raises FolderAwayError, SealedDayError, StoreError, OSError, sqlite3.Error.
     """
@@ -115,9 +110,9 @@ async def seal_next(
 
 
 def _begun(path: Path, folder: Path) -> tuple[SealedDay, bytes, dict[str, int]] | None:
-    """The day that is recorded and not yet emptied in the store.
+    """Return the day that is recorded but not yet emptied in the store. Raises FolderAwayError.
 
-    With what gives its messages their keys, and the last numbers of the day before. Raises FolderAwayError.
+    Also return its master key for messages, and the previous day's last row ids.
     """
     with closing(read_store(path)) as connection, closing(SealedDays(connection)) as days:
         known = days.all()
@@ -132,7 +127,7 @@ def _begun(path: Path, folder: Path) -> tuple[SealedDay, bytes, dict[str, int]] 
 def _sealed(
     settings: NodeSettings, folder: Path, zone: ZoneInfo, oldest: date, pause: Callable[[], None]
 ) -> tuple[object, ...] | None:
-    """Write the file of the next day up to `oldest`; its row for the store."""
+    """Write the file of the next day up to `oldest`, and return its row for the store."""
     draft = settings.data_folder / DRAFT
     with closing(read_store(settings.data_folder / STORE_FILE)) as connection:
         day = _next_day(connection, zone, oldest)
@@ -152,9 +147,9 @@ def _sealed(
 
 
 def _check_folder(folder: Path, known: list[SealedDay]) -> None:
-    """Raise FolderAwayError where it is not there, or is the place of a share that is not mounted.
+    """Raise FolderAwayError if the folder is missing or looks like an unmounted share.
 
-    That one file is lost keeps no further day in the store.
+    A single lost file does not stop later days from being archived.
     """
     fault = fault_of_folder(folder)
     if not fault and known and not any((folder / day.file).exists() for day in reversed(known)):
@@ -164,7 +159,7 @@ def _check_folder(folder: Path, known: list[SealedDay]) -> None:
 
 
 def fault_of_folder(folder: Path) -> str:
-    """Why the folder of old days cannot be read, with what to do; empty where it can."""
+    """Return why the folder for archived days cannot be read, with the remedy; empty if it can."""
     try:
         next(folder.iterdir(), None)
     except OSError as error:
@@ -173,7 +168,7 @@ def fault_of_folder(folder: Path) -> str:
 
 
 def _next_day(connection: sqlite3.Connection, zone: ZoneInfo, oldest: date) -> OldDay | None:
-    """The first day after the sealed ones from which anything is, unless it is later than `oldest`."""
+    """Return the first unarchived day that has data, unless it is later than `oldest`."""
     query = "SELECT raws, deliveries, blocks FROM sealed_day ORDER BY day DESC LIMIT 1"
     after: dict[str, int] = dict(zip(KINDS, next(iter(each(connection, query)), (0, 0, 0)), strict=True))
     began = [first for kind in KINDS if (first := _time_after(connection, kind, after[kind])) is not None]
@@ -194,7 +189,7 @@ def _next_day(connection: sqlite3.Connection, zone: ZoneInfo, oldest: date) -> O
 
 
 def _time_after(connection: sqlite3.Connection, kind: str, after: int) -> int | None:
-    number, at = NUMBERS[kind], _TIMES[kind]  # ledger time is 0 until most members have spoken
+    number, at = NUMBERS[kind], _TIMES[kind]  # ledger time is 0 until most members have published
     query = f"SELECT {at} FROM main.{kind} WHERE {number} > ? AND {at} > 0"  # noqa: S608 - constants
     row = connection.execute(f"{query} ORDER BY {number} LIMIT 1", (after,)).fetchone()
     return row[0] if row is not None else None
@@ -307,19 +302,19 @@ def _copied(draft: Path, path: Path, pause: Callable[[], None]) -> bytes:
 
 
 def _give_up(path: Path) -> None:
-    """Remove a file that no store knows, where the storage allows it: it would only take room."""
+    """Remove an unrecorded file, if the storage allows it."""
     with suppress(OSError):
         path.unlink(missing_ok=True)
 
 
 Emptied = tuple[bytes | None, int]
-"""The key that a row keeps, and its number."""
+"""The key that an archived row keeps, and its id."""
 
 
 def _compared(
     path: Path, day: SealedDay, messages_key: bytes, kind: str, after: int, pause: Callable[[], None]
 ) -> list[Emptied]:
-    """The next rows that the file gives back as the store has them."""
+    """Return the next rows whose content in the file equals that in the store."""
     found: list[Emptied] = []
     with closing(read_store(path)) as connection, closing(SealedDays(connection)) as days:
         while not found and (numbers := _numbers(connection, kind, after, day.upto[kind])):
@@ -338,12 +333,12 @@ def _compared(
 
 
 def _empty(connection: sqlite3.Connection, kind: str, rows: list[Emptied]) -> int:
-    """Leave the contents of these rows to the file. A delivery that is to go out again stays."""
+    """Empty these rows in the store. A delivery that is queued again keeps its content."""
     if kind == BLOCKS:
         return archive_table.empty_sealed(connection, [sequence for _, sequence in rows])
     return (raw_table.empty_sealed if kind == "raw" else delivery_table.empty_sealed)(connection, rows)
 
 
 def _finish(connection: sqlite3.Connection, day: str) -> None:
-    """Every message has its own key, which goes with it: nothing else may open it any more."""
+    """Delete the day's master key, so that only each message's own key can decrypt it."""
     connection.execute("UPDATE sealed_day SET messages_key = NULL WHERE day = ?", (day,))

@@ -1,4 +1,4 @@
-"""Takes a backup of a node, which may be running: settings, keys, and the store as it is at one moment."""
+"""Back up a node, which may be running: its settings, keys and a snapshot of its store."""
 
 import fcntl
 import shutil
@@ -27,11 +27,11 @@ OF_MQTT = ("*.json", "broker/*.password")  # what has arrived, and the passwords
 _STORE = PurePosixPath("data", STORE_FILE)
 
 Progress = Callable[[int, int], None]
-"""Told how many bytes of how many are done."""
+"""A callback that receives the bytes done and the total."""
 
 
 class KeptFile(PrintedModel):
-    """A file of a backup. path: within the node's folder. pieces: the names of its parts, in order."""
+    """A file in a backup. path: within the node's folder. pieces: the names of its chunks, in order."""
 
     path: str
     mode: int
@@ -39,7 +39,7 @@ class KeptFile(PrintedModel):
 
 
 class Backup(PrintedModel):
-    """What a backup is made of. sequence, size, root: of the ledger at its moment."""
+    """The list of a backup's files. sequence, size, root: the ledger's head when it was taken."""
 
     at: datetime
     sp: str
@@ -50,9 +50,10 @@ class Backup(PrintedModel):
 
 
 class Taken(PrintedModel):
-    """What was done. bytes: of the node; new_bytes: that the vault has grown by. forgotten: older backups.
+    """The result of taking a backup. bytes: the node's size. new_bytes: the vault's growth.
 
-    elsewhere: what the settings name outside the node's folder, which is in no backup.
+    forgotten: the number of old backups deleted. elsewhere: configured paths outside the node's folder, which
+    are not backed up.
     """
 
     backup: str
@@ -74,9 +75,9 @@ def take(
     keep: int | None = None,
     progress: Progress = lambda _, __: None,
 ) -> Taken:
-    """Take a backup of the node in `folder` into the vault `target`, which is made for `reader` if need be.
+    """Back up the node in `folder` into the vault `target`, creating it for `reader`'s key if needed.
 
-    keep: how many backups stay. Raises VaultError, StoreError.
+    keep: how many backups to retain. Raises VaultError, StoreError.
     """
     began, folder = time.monotonic(), Path(normpath(folder))  # what lies in it is found by its path
     if not settings.data_folder.exists():
@@ -123,7 +124,7 @@ def _take(
 
 
 def read_list(vault: Vault, backup: str) -> Backup:
-    """What a backup is made of. Raises VaultError."""
+    """Read a backup's manifest from a vault. Raises VaultError."""
     return Backup.model_validate_json(vault.list_of(backup))
 
 
@@ -144,7 +145,7 @@ def _vault(settings: NodeSettings, target: Path, reader: MLKEM768X25519PublicKey
 
 @contextmanager
 def _alone(lock: Path) -> Iterator[None]:
-    """Two backups at once would delete each other's pieces. Raises VaultError."""
+    """Lock out other backups, which would delete this one's chunks. Raises VaultError."""
     with lock.open("wb") as opened:
         leave_to_owner(lock)
         try:
@@ -155,7 +156,7 @@ def _alone(lock: Path) -> Iterator[None]:
 
 
 def _copied(store: Path, copy: Path) -> tuple[int, int, str]:
-    """Copy the store as it is at one moment; where its ledger ends."""
+    """Copy a snapshot of the store, and return its ledger's head."""
     if shutil.disk_usage(store.parent).free < 2 * store.stat().st_size:
         raise VaultError(f"{store.parent} has no room for a second copy of the store: make room")
     copy.unlink(missing_ok=True)
@@ -189,7 +190,7 @@ def _files(settings: NodeSettings, folder: Path) -> Iterator[tuple[PurePosixPath
 
 
 def _named(settings: NodeSettings) -> Iterator[Path]:
-    """Files and folders without which the node does not start or serve all; not what opens its keys."""
+    """Yield the configured paths that the node needs, except the secrets that unlock its keys."""
     parts = (settings.ledger, settings.alarms, settings.telemetry)
     files = (*named_files(settings), *(file for part in parts for file in files_named_in(part)))
     own = (Path(client.mappings) for client in settings.clients if Path(client.mappings).is_absolute())

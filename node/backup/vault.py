@@ -1,11 +1,11 @@
-"""A folder of encrypted pieces, each there once, and lists of what each backup is made of.
+"""A backup vault: a folder of deduplicated encrypted chunks, and one manifest for each backup.
 
-    vault.json       whose vault it is: its id, and its key for the reader who restores
-    pieces/ab/…      pieces, under names that only the key gives: nobody sees which content is there
-    backups/…        one list for each backup
+    vault.json       the vault's id, and its key encrypted for the reader who may restore
+    pieces/ab/…      the chunks, under keyed hashes that do not reveal their content
+    backups/…        the manifests
 
-Whoever has the folder can neither read nor alter a piece unseen. The keys of pieces and names come from one
-key of 32 random bytes by HKDF-SHA256. Pieces are compressed, and encrypted with AES-256-GCM.
+Access to the folder allows neither reading a chunk nor altering it unnoticed. The keys for chunks and names
+derive from 32 random bytes by HKDF-SHA256. Chunks are compressed, and encrypted with AES-256-GCM.
 """
 
 import base64
@@ -35,18 +35,18 @@ _INFO = b"yakujo backup 1 "
 
 
 class VaultError(YakujoError):
-    """A vault cannot be used, or is not whole."""
+    """A backup vault cannot be used, or is damaged."""
 
 
 class VaultCard(PrintedModel):
-    """Whose vault it is. key: of the vault, encrypted for the reader, as text."""
+    """The content of vault.json: the vault's id, and its key encrypted for the reader, in base64."""
 
     id: str
     key: str
 
 
 def begin(folder: Path, reader: MLKEM768X25519PublicKey) -> tuple[VaultCard, bytes]:
-    """Make a vault that `reader` can restore from; its card and its key. Raises VaultError where one is."""
+    """Create a vault that `reader` can restore from; return its header and key. Raises VaultError."""
     if (folder / VAULT_FILE).exists():
         raise VaultError(f"{folder} is a vault already")
     key, name = secrets.token_bytes(KEY_BYTES), secrets.token_hex(8)
@@ -59,7 +59,7 @@ def begin(folder: Path, reader: MLKEM768X25519PublicKey) -> tuple[VaultCard, byt
 
 
 def card_of(folder: Path) -> VaultCard | None:
-    """The card of a vault; None where there is none. Raises VaultError."""
+    """Read a vault's header; None if the folder is not a vault. Raises VaultError."""
     try:
         return VaultCard.model_validate_json((folder / VAULT_FILE).read_bytes())
     except FileNotFoundError:
@@ -69,7 +69,7 @@ def card_of(folder: Path) -> VaultCard | None:
 
 
 def key_for(card: VaultCard, reader: MLKEM768X25519PrivateKey) -> bytes:
-    """The vault's key, for the reader that it was made for. Raises VaultError."""
+    """Decrypt a vault's key with the reader's private key. Raises VaultError for another reader."""
     try:
         return HPKE.decrypt(base64.b64decode(card.key), reader, _INFO + card.id.encode())
     except (InvalidTag, ValueError) as error:
@@ -77,14 +77,14 @@ def key_for(card: VaultCard, reader: MLKEM768X25519PrivateKey) -> bytes:
 
 
 class Vault:
-    """Puts pieces into a vault and takes them out."""
+    """Stores and reads the encrypted chunks and manifests of backups."""
 
     def __init__(self, folder: Path, key: bytes) -> None:
         self._folder, self._key = folder, key
         self._names, self._boxes = _derived(key, b"names"), Boxes(_derived(key, b"pieces"))
 
     def keep_key(self, data_folder: Path) -> None:
-        """Have the node with this data folder add to the vault from now on."""
+        """Save the vault's key in a node's data folder, so that the node can add backups."""
         card = card_of(self._folder)
         assert card is not None, "a vault has a card"
         kept = data_folder / KEYS_KEPT
@@ -92,7 +92,7 @@ class Vault:
         write_private(kept / card.id, self._key)
 
     def put(self, piece: bytes) -> tuple[str, int]:
-        """Keep a piece; its name, and how many bytes that took: none where it is there already, undamaged."""
+        """Store a chunk; return its name and the bytes written, 0 if an intact copy exists."""
         name = hmac.new(self._names, piece, hashlib.sha256).hexdigest()
         path = self._piece(name)
         if self._has(name):
@@ -103,26 +103,26 @@ class Vault:
         return name, len(box)
 
     def get(self, name: str) -> bytes:
-        """A piece, whole. Raises VaultError."""
+        """Read, decrypt and verify a chunk. Raises VaultError."""
         piece = zlib.decompress(self._decrypted(self._piece(name), name))
         if hmac.new(self._names, piece, hashlib.sha256).hexdigest() != name:
             raise VaultError(f"{self._piece(name)} holds another piece: take it from another copy")
         return piece
 
     def keep_list(self, backup: str, content: bytes) -> None:
-        """Keep what a backup is made of. Only then does it exist."""
+        """Store a backup's manifest. The backup exists only from then on."""
         write_private(self._folder / BACKUPS / backup, self._boxes.closed(content, backup))
 
     def list_of(self, backup: str) -> bytes:
-        """What a backup is made of. Raises VaultError."""
+        """Read and decrypt a backup's manifest. Raises VaultError."""
         return self._decrypted(self._folder / BACKUPS / backup, backup)
 
     def backups(self) -> list[str]:
-        """The names of all backups, the oldest first."""
+        """List the names of all backups, oldest first."""
         return sorted(path.name for path in (self._folder / BACKUPS).glob("[0-9]*"))
 
     def forget(self, backups: Iterable[str], used: Iterable[str]) -> int:
-        """Delete backups, and all pieces but those that are still used; how many pieces went."""
+        """Delete these backups and all chunks not in `used`; return how many chunks were deleted."""
         for backup in backups:
             (self._folder / BACKUPS / backup).unlink(missing_ok=True)
         kept = set(used)

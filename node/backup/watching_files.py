@@ -1,9 +1,7 @@
-"""Tells people while a file of an old day is missing or damaged.
+"""Raise an alarm while the file of an archived day is missing or damaged.
 
-    await watch_files(settings, store)      until cancelled
-
-Each minute it looks whether the files are there, and as large as they were. The nightly scrub reads them all.
-A file that was not well is read again once it has changed, so that the alarm ends when all is well.
+Existence and size are checked each minute, and the nightly scrub reads the files in full. A damaged file is
+read again once it changes, so that the alarm clears.
 """
 
 import asyncio
@@ -30,7 +28,7 @@ _MINUTE = 60.0
 
 
 async def watch_files(settings: NodeSettings, store: Store, *, minute: float = _MINUTE) -> None:
-    """Raise an alarm while one is missing or damaged, and end it when all are well again."""
+    """Keep an alarm raised while an archived day's file is missing or damaged, until cancelled."""
     await store.write(partial(name_old_days, settings=settings))
     files, gently = _Files(settings), Gently()
     told: str | None = ""  # unlike any result, so that the first look always writes
@@ -44,14 +42,14 @@ async def watch_files(settings: NodeSettings, store: Store, *, minute: float = _
 
 
 class _Wrong(NamedTuple):
-    """A file that was not well. seen: what it was then; None where it is to be read again."""
+    """A damaged file. seen: its inode and change time when checked; None to read it again."""
 
     seen: tuple[int, int] | None
     fault: str
 
 
 class _Files:
-    """All of them. wrong: by day."""
+    """Checks the files of all archived days, and remembers the damaged ones."""
 
     def __init__(self, settings: NodeSettings) -> None:
         self._settings = settings
@@ -59,7 +57,7 @@ class _Files:
         self._scrubbed: datetime | None = None
 
     def look(self, pause: Callable[[], None]) -> CodedText | None:
-        """What is wrong, with what to do; None where all is well."""
+        """Return the alarm text; None if all files are intact."""
         self._learn()
         path = self._settings.data_folder / STORE_FILE
         try:
@@ -97,7 +95,7 @@ class _Files:
 
 
 def _seen(path: Path) -> tuple[int, int] | None:
-    """What tells a file from the one that was there before; None where there is none."""
+    """Return a file's inode and change time; None if it is missing."""
     try:
         found = path.stat()
     except OSError:

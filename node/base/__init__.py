@@ -1,1 +1,1 @@
-"""What knows nothing of trades or ledgers: exit codes, logs, tasks, small files, byte forms."""
+"""Utilities that know nothing of trades or ledgers: exit codes, logs, tasks, small files, encodings."""

@@ -1,6 +1,6 @@
-"""Bytes encrypted with a key that the node keeps, as backups and sealed days have them: AES-256-GCM.
+"""AES-256-GCM encryption under a key that the node stores, used for backups and archived days.
 
-A box is bound to its name: put in the place of another one, it does not open.
+A box is a nonce followed by ciphertext. It is bound to a name, and does not decrypt under another name.
 """
 
 import os
@@ -13,22 +13,22 @@ _NONCE_BYTES = 12
 
 
 class BoxError(ValueError):
-    """A box is not what was closed, or the key or the name is another one."""
+    """A ciphertext cannot be decrypted: it was altered, or the key or the name is wrong."""
 
 
 class Boxes:
-    """Closes and opens boxes with one key."""
+    """An AES-256-GCM cipher that encrypts and decrypts named byte strings with one key."""
 
     def __init__(self, key: bytes) -> None:
         self._cipher = AESGCM(key)
 
     def closed(self, content: bytes, name: str) -> bytes:
-        """The box with this content."""
+        """Encrypt `content`, bound to `name`, and return the nonce followed by the ciphertext."""
         nonce = os.urandom(_NONCE_BYTES)
         return nonce + self._cipher.encrypt(nonce, content, name.encode())
 
     def opened(self, box: bytes, name: str) -> bytes:
-        """What is in a box. Raises BoxError."""
+        """Decrypt a box that was encrypted under the same name. Raises BoxError."""
         try:
             return self._cipher.decrypt(box[:_NONCE_BYTES], box[_NONCE_BYTES:], name.encode())
         except (InvalidTag, ValueError) as error:

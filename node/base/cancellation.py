@@ -1,8 +1,7 @@
-"""Has a task end that is cancelled while it waits in a library, such as nats-py or aiomqtt.
+"""A replacement for asyncio.wait_for that never loses a cancellation.
 
-They wait with asyncio.wait_for. Before Python 3.12 that loses the cancellation where the answer has come just
-then (https://github.com/python/cpython/issues/86296): the task goes on, and a node that is to stop waits for
-it.
+Libraries such as nats-py and aiomqtt use asyncio.wait_for. Before Python 3.12 it loses a cancellation that
+coincides with the result (https://github.com/python/cpython/issues/86296), which blocks a node's shutdown.
 """
 
 import asyncio
@@ -14,12 +13,12 @@ Found = TypeVar("Found")
 
 
 async def wait_for(awaited: Awaitable[Found], timeout: float | None) -> Found:  # noqa: ASYNC109 - as in the library
-    """What is awaited. Raises TimeoutError after so many seconds, and CancelledError whenever cancelled."""
+    """Await a result. Raises TimeoutError after `timeout` seconds, and CancelledError if cancelled."""
     async with asyncio.timeout(timeout):
         return await awaited
 
 
 def heed_cancellation() -> None:
-    """Give this process the new wait_for, where Python has the old one."""
+    """Replace asyncio.wait_for in this process with the cancellation-safe one, before Python 3.12."""
     if sys.version_info < (3, 12):
         asyncio.wait_for = wait_for  # type: ignore[assignment] # declared for each kind of awaitable

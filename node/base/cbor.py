@@ -1,7 +1,7 @@
-"""One byte form for what is signed or sealed: the deterministic encoding of RFC 8949, section 4.2.1.
+"""Deterministic CBOR (RFC 8949, section 4.2.1), the encoding of everything that is signed or encrypted.
 
-What is not in its only byte form is refused: two encodings of one thing would have two digests. Records are
-arrays; where a map must be (COSE), its keys are small integers, whose order both rules of RFC 8949 agree on.
+Any other encoding is rejected, because two encodings of one value would have two digests. Records are arrays.
+Where COSE needs a map, its keys are small integers, which both orderings of RFC 8949 sort alike.
 """
 
 from collections.abc import Mapping, Sequence
@@ -12,29 +12,29 @@ import cbor2
 Item: TypeAlias = int | bytes | str | Sequence["Item"] | Mapping[int, "Item"]
 
 BYTES, ARRAY = 0x40, 0x80  # major types in the first byte of a head
-_INLINE = 24  # counts below it stand in the first byte itself
+_INLINE = 24  # smaller counts fit in the first byte
 DEPTH_MAX = 8  # containers within containers
 
-# cbor2 turns these tags into Python objects (dates, patterns, fractions …) before anyone could look at
-# them; none has a place in what strangers send us, so all of them are refused on sight.
+# cbor2 turns these tags into Python objects (dates, patterns, fractions …) before they can be checked. None
+# belongs in untrusted input, so all are rejected.
 _TAGS_WITH_DECODERS = (*range(6), 25, *range(28, 31), *range(35, 38), 52, 54, 100, 256, 258, 260, 261)
 _TAGS_WITH_DECODERS += (1004, 43000, 55799)
 
 
 class CborInvalidError(ValueError):
-    """The bytes are not what they should be in deterministic CBOR; the text says what is wrong."""
+    """The bytes are not deterministic CBOR of the expected shape."""
 
 
 def encode(item: Item) -> bytes:
-    """The only byte form of `item`."""
+    """Encode `item` as deterministic CBOR."""
     return cbor2.dumps(item, canonical=True)
 
 
 def decode(raw: bytes) -> object:
-    """The item in `raw`, which must be its deterministic encoding and free of tags, else CborInvalidError.
+    """Decode deterministic CBOR without tags. Raises CborInvalidError.
 
-    Simple values and floats pass here, so the caller checks types: by `as_record`, or with `type() is`
-    (a bool is an int to isinstance).
+    Simple values and floats are accepted, so the caller must check types: with `as_record`, or with `type()
+    is` (isinstance takes a bool for an int).
     """
     item = _item(raw)
     if cbor2.dumps(item, canonical=True) != raw:
@@ -43,10 +43,10 @@ def decode(raw: bytes) -> object:
 
 
 def decode_byte_strings(raw: bytes) -> list[bytes]:
-    """The byte strings in the array `raw`, else CborInvalidError.
+    """Decode a deterministic CBOR array of byte strings. Raises CborInvalidError.
 
-    Nothing is encoded again here, for `raw` may be large: with tags and indefinite lengths refused, only the
-    length of heads is free, and so the whole is deterministic if it is as short as it can be.
+    `raw` may be large, so it is not re-encoded for comparison. Without tags and indefinite lengths only the
+    size of heads can vary, so the encoding is deterministic if it is as short as possible.
     """
     items = _item(raw)
     if type(items) is not list or not all(type(item) is bytes for item in items):
@@ -58,7 +58,7 @@ def decode_byte_strings(raw: bytes) -> list[bytes]:
 
 
 def head(major: int, count: int) -> bytes:
-    """The shortest head for `count` bytes or items (RFC 8949, section 3). major: BYTES or ARRAY."""
+    """Encode the shortest CBOR head for `count` bytes or items (RFC 8949, 3). major: BYTES or ARRAY."""
     if count < _INLINE:
         return bytes([major | count])
     size = 1 if count < 2**8 else 2 if count < 2**16 else 4
@@ -66,14 +66,14 @@ def head(major: int, count: int) -> bytes:
 
 
 def without_head(raw: bytes) -> tuple[int, bytes]:
-    """How many bytes or items the first head in `raw` is for, and what follows it."""
+    """Parse the first CBOR head in `raw`; return its byte or item count and the remaining bytes."""
     count = raw[0] & 0x1F
     size = 1 << count - _INLINE if count >= _INLINE else 0
     return int.from_bytes(raw[1 : 1 + size], "big") if size else count, raw[1 + size :]
 
 
 def as_record(item: object, *shape: type) -> list[Any]:
-    """`item` itself if it is an array of exactly the types of `shape`, else CborInvalidError."""
+    """Return `item` if it is a list of exactly the types in `shape`, else raise CborInvalidError."""
     if type(item) is not list or tuple(map(type, item)) != shape:
         raise CborInvalidError(f"not an array of {', '.join(kind.__name__ for kind in shape)}")
     return item

@@ -1,8 +1,8 @@
-"""What a command, and the running node, can end with."""
+"""Exit codes of the commands and of the running node."""
 
 ENDED = 0
-FOUND = 1  # done, and something was found
-NOT_DONE = 2  # a person must mend something first
-LACKS_CONTRACT = 3  # status alone: the node decides nothing until the release is installed that it names
-STOPPED = 70  # sysexits.h EX_SOFTWARE: the node must not go on, a person must look
-TRY_AGAIN = 75  # sysexits.h EX_TEMPFAIL: something beside the node is missing, a restart may help
+FOUND = 1  # the command ran and found problems
+NOT_DONE = 2  # an operator must fix something first
+LACKS_CONTRACT = 3  # `status` only: matching waits until the named release is installed
+STOPPED = 70  # sysexits.h EX_SOFTWARE: the node must stop until an operator has checked it
+TRY_AGAIN = 75  # sysexits.h EX_TEMPFAIL: a dependency is unavailable; a restart may help

@@ -1,4 +1,4 @@
-"""Log lines that others can bring about: a few each minute, so that they hide nothing and fill no disk."""
+"""Rate limiting for log lines that outsiders can trigger, so that they cannot flood the log or the disk."""
 
 import time
 from typing import Any
@@ -10,7 +10,7 @@ SECONDS = 60.0
 
 
 class FewLines:
-    """Warnings of one kind. The last one of a minute says that there are more."""
+    """A logger limited to LINES_MAX warnings a minute. The last one notes that more are suppressed."""
 
     def __init__(self, log: FilteringBoundLogger) -> None:
         self._log = log
@@ -18,7 +18,7 @@ class FewLines:
         self._lines = 0
 
     def warning(self, event: str, **values: Any) -> None:
-        """Log it, unless there were enough in this minute."""
+        """Log a warning, unless this minute's limit is reached."""
         now = time.monotonic()
         if now - self._began >= SECONDS:
             self._began, self._lines = now, 0

@@ -1,7 +1,7 @@
-"""Memory that was freed goes back to the system.
+"""Returning freed memory to the operating system.
 
-The C library keeps what lies between memory that is still in use. Large buffers, one after the other, so
-leave more and more behind that nobody uses.
+The C library retains freed memory between live allocations, so a series of large buffers makes the process
+grow.
 """
 
 import ctypes
@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 
 def _found() -> Callable[[int], int]:
-    """The GNU C library's malloc_trim; nothing elsewhere."""
+    """Return glibc's malloc_trim, or a no-op with other C libraries."""
     return getattr(ctypes.CDLL(None), "malloc_trim", lambda _: 0)
 
 
@@ -17,5 +17,5 @@ _malloc_trim = _found()
 
 
 def give_back_freed_memory() -> None:
-    """Have the C library give back what it can; some milliseconds."""
+    """Return freed heap memory to the operating system. Takes a few milliseconds."""
     _malloc_trim(0)

@@ -1,8 +1,7 @@
-"""How often Python looks for garbage that refers to itself.
+"""Tuning of Python's cyclic garbage collector.
 
-A node keeps some hundred thousand small objects for long, its cached records, and makes very little garbage
-in cycles. At Python's usual rhythm the collector walks through all that is kept again and again, for a fifth
-of the processor's time and more, and finds nothing.
+A node caches some hundred thousand small objects and creates very few cycles. With default thresholds the
+collector scans the cache repeatedly, using a fifth of the CPU time or more, and finds nothing.
 """
 
 import gc
@@ -10,12 +9,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 THRESHOLDS = (20_000, 20, 100)  # objects, then collections of the younger generation
-WITHOUT_TASKS = (300_000, 20, 100)  # for a process that only calculates: more than all that it holds ready
+WITHOUT_TASKS = (300_000, 20, 100)  # for a worker process: more than its whole cache
 
 
 @contextmanager
 def rare_collections(thresholds: tuple[int, int, int] = THRESHOLDS) -> Iterator[None]:
-    """Collect rarely meanwhile, and never walk through what is there already."""
+    """Raise the collector's thresholds within the block, and exclude existing objects from its scans."""
     before = gc.get_threshold()
     gc.collect()
     gc.freeze()

@@ -1,4 +1,4 @@
-"""Whether two sets of names belong to one person, for rules that need two people."""
+"""Comparison of users' names, for rules that need two different people."""
 
 import unicodedata
 from collections.abc import Iterable

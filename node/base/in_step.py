@@ -1,6 +1,6 @@
-"""Pieces of work of one kind, done in step: each takes its first step, then each its second, and so on.
+"""Running generators in lockstep: the first step of each, then the second step of each, and so on.
 
-The processor then has the code of that step at hand. For one piece after the other it fetches all code anew.
+This keeps each step's code in the CPU cache, which is faster than finishing one generator at a time.
 """
 
 from collections.abc import Generator, Iterable
@@ -8,11 +8,11 @@ from typing import TypeAlias, TypeVar
 
 Made = TypeVar("Made")
 Steps: TypeAlias = Generator[None, None, Made]
-"""A piece of work that pauses between its steps, and returns what it has made."""
+"""A generator that yields between its steps and returns its result."""
 
 
 def in_step(works: Iterable[Steps[Made]]) -> list[Made]:
-    """What each has made, in their order."""
+    """Advance all generators one step at a time, and return their results in the original order."""
     going, made = dict(enumerate(works)), dict[int, Made]()
     while going:
         for number, steps in list(going.items()):

@@ -1,9 +1,6 @@
-"""Lists that people save as CSV files or Excel workbooks, with whatever characters and delimiter.
+"""Reading tables that users save as CSV files or Excel workbooks, in any encoding and delimiter.
 
-is_list(path)                                whether a file is one
-rows_in(path, COLUMNS, NEEDED, SomeError)    its rows, each with its line and its texts by column
-
-Titles above the names of the columns and empty rows are passed over.
+Empty rows, and titles above the column names, are skipped.
 """
 
 from collections.abc import Sequence
@@ -18,12 +15,12 @@ from adapters.unreadable import unreadable
 from canonical.problems import Problem
 
 ENDINGS: Final = (".csv", ".tsv", ".txt", ".xls", ".xlsx", ".xlsm")
-"""How the names of such files end."""
+"""File name suffixes of CSV files and workbooks."""
 FAULTS_MAX: Final = 50
 
 
 def is_list(path: Path) -> bool:
-    """Whether a file is one by its name, and is not TOML all the same."""
+    """Return whether a file has a CSV or workbook suffix and does not contain TOML."""
     if path.suffix.lower() not in ENDINGS:
         return False
     try:
@@ -33,7 +30,7 @@ def is_list(path: Path) -> bool:
 
 
 class ListRow(NamedTuple):
-    """A row that says something: empty where a column is missing."""
+    """A non-empty row of a CSV file or workbook: its line number and its text by column, "" if missing."""
 
     line: int
     cells: dict[str, str]
@@ -42,7 +39,7 @@ class ListRow(NamedTuple):
 def rows_in(
     path: Path, columns: Sequence[str], needed: Sequence[str], refused: type[YakujoError]
 ) -> list[ListRow]:
-    """The rows of a file. needed: columns that it must have. Raises `refused` with all that is wrong."""
+    """Read a CSV file or workbook. needed: required columns. Raises `refused` listing the errors."""
     try:
         raw = path.read_bytes()
     except OSError as error:

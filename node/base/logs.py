@@ -1,8 +1,8 @@
-"""How the daemon logs: one line per event on standard error, as JSON for machines or in words for people.
+"""The daemon's logging: one line per event on standard error, as JSON or as readable text.
 
-Events name clients, positions, references to code and counts; what messages say does not belong in a log.
-Values from outside are cut and kept on one line, so that nobody can write lines of his own into it. Errors
-are told without values (adapters.crash_report), also those that a library logs or that nobody catches.
+Events name clients, positions, code locations and counts, never message contents. External values are
+truncated and kept on one line to prevent log injection. Exceptions are logged without values
+(adapters.crash_report), including uncaught ones and those that libraries log.
 """
 
 import errno
@@ -25,7 +25,7 @@ log = structlog.get_logger(__name__)
 
 
 class LogForm(StrEnum):
-    """How an event is written. auto: in words on a terminal, else as JSON."""
+    """The format of log lines. auto: readable text on a terminal, JSON elsewhere."""
 
     AUTO = "auto"
     JSON = "json"
@@ -33,7 +33,7 @@ class LogForm(StrEnum):
 
 
 class LogLevel(StrEnum):
-    """The least grave event that is written."""
+    """The lowest severity that is logged."""
 
     DEBUG = "debug"
     INFO = "info"
@@ -43,7 +43,7 @@ class LogLevel(StrEnum):
 
 def configure_logging(form: LogForm = LogForm.AUTO, level: LogLevel = LogLevel.INFO) -> None:
     """Send all events of this process to standard error."""
-    logging.raiseExceptions = False  # else Python tells of each line that a library could not log
+    logging.raiseExceptions = False  # else Python reports each failed log call
     in_words = form is LogForm.CONSOLE or (form is LogForm.AUTO and sys.stderr.isatty())
     processors: list[Any] = [
         structlog.contextvars.merge_contextvars,
@@ -70,13 +70,13 @@ def configure_logging(form: LogForm = LogForm.AUTO, level: LogLevel = LogLevel.I
 
 
 def take_over_errors() -> None:
-    """Log what Python and the libraries would write to standard error by themselves. For a whole process."""
+    """Send this process's uncaught exceptions and library log records to the node's log."""
     logging.basicConfig(handlers=[_OfLibraries()], level=logging.WARNING, force=True)
     tell_uncaught(lambda error: log.critical("an error that nobody caught", exc_info=error))
 
 
 class _OfLibraries(logging.Handler):
-    """What libraries log. The text only as it stands in their source: what they fill in may be a message."""
+    """Forwards libraries' log records without their arguments, which may contain client messages."""
 
     def emit(self, record: logging.LogRecord) -> None:
         source = "".join(linecache.getlines(record.pathname))
@@ -88,9 +88,9 @@ class _OfLibraries(logging.Handler):
 
 
 class _LogFile:
-    """Standard error without a buffer: no line of the log may stop the node, or wait for room on the disk.
+    """Unbuffered standard error that drops lines on a full disk, so that logging never stops the node.
 
-    told: the line that says how many are missing, once there is room again.
+    told: formats the line that reports how many were dropped, once there is space again.
     """
 
     def __init__(self, stream: TextIO, told: Callable[[int], str]) -> None:
@@ -126,7 +126,7 @@ class _LogFile:
 
 
 def _log_file(processors: Sequence[Any]) -> TextIO:
-    """Standard error as it is where it is no file of the system's."""
+    """Wrap standard error in a _LogFile, unless it has no file descriptor."""
 
     def told(missing: int) -> str:
         line: Any = {"event": "lines of the log are missing: its disk had no room", "lines": missing}
@@ -141,7 +141,7 @@ def _log_file(processors: Sequence[Any]) -> TextIO:
 
 
 def _on_one_line(_: Any, __: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
-    """Text values without line ends and escape sequences, of bounded length. A traceback stays whole."""
+    """Truncate text values and strip line ends and escape sequences. A traceback stays whole."""
     for name, value in event.items():
         if name == "exception":
             continue

@@ -1,4 +1,4 @@
-"""Tasks with names, which logs and errors show, that run together and end together."""
+"""Running a group of asyncio tasks under names that appear in logs and errors."""
 
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable
@@ -8,7 +8,7 @@ Named = tuple[str, Coroutine[Any, Any, None]]
 
 
 async def run_together(tasks: Iterable[Named], *begun: Callable[[], object]) -> None:
-    """Run named tasks until one of them fails or all are cancelled. begun: called once they are begun."""
+    """Run named tasks until one fails or all are cancelled. begun: called once all are created."""
     async with asyncio.TaskGroup() as group:
         for name, task in tasks:
             group.create_task(task, name=name)
@@ -17,5 +17,5 @@ async def run_together(tasks: Iterable[Named], *begun: Callable[[], object]) -> 
 
 
 def first_of(error: BaseException) -> BaseException:
-    """What a group of errors began with: a command tells one sentence."""
+    """Return the first leaf of an exception group, or the exception itself if it is not a group."""
     return first_of(error.exceptions[0]) if isinstance(error, BaseExceptionGroup) else error

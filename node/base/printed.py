@@ -1,9 +1,9 @@
-"""Plain data that a command prints, as a table or as JSON, or that the API returns."""
+"""The base class of data that commands print, as a table or JSON, and that the API returns."""
 
 from pydantic import BaseModel, ConfigDict
 
 
 class PrintedModel(BaseModel):
-    """Base of what commands print and the API returns: plain data."""
+    """Base class of the immutable pydantic models that commands print and the API returns."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")

@@ -1,4 +1,4 @@
-"""Lets a process that serves readers give way to the node's own work."""
+"""Lowering the CPU priority of processes that serve queries, in favour of the node's own work."""
 
 import os
 

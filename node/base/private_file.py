@@ -1,7 +1,7 @@
-"""Small files that only this user may read: passwords and configuration that holds them.
+"""Small files that only their owner may read: passwords, and configuration that contains them.
 
-What root makes in a folder of another user belongs to that user: a node that runs as one reads what commands
-of root have written.
+Files that root creates in another user's folder are given to that user, so that a node running as that user
+can read them.
 """
 
 import os
@@ -15,7 +15,7 @@ from adapters.durable_files import make_folder, put_in_place
 
 @contextmanager
 def named(path: Path) -> Iterator[None]:
-    """Have an error name the file that is written: Python's own does not where the disk is full."""
+    """Add `path` to any OSError raised in the block: Python omits it when the disk is full."""
     try:
         yield
     except OSError as error:
@@ -24,7 +24,7 @@ def named(path: Path) -> Iterator[None]:
 
 
 def write_private(path: Path, content: bytes) -> None:
-    """Replace `path` as a whole, mode 0600, on disk before this returns."""
+    """Replace `path` atomically with a file of mode 0600, synced to disk on return."""
     part = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
     with named(path):
         descriptor = os.open(part, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
@@ -46,7 +46,7 @@ def make_private_folder(folder: Path) -> None:
 
 
 def leave_to_owner(path: Path) -> None:
-    """Give what root has made to whom the folder belongs in which it lies."""
+    """When running as root, give `path` to the owner of its parent folder."""
     if os.geteuid() == 0:
         owner = path.parent.stat()
         with suppress(PermissionError):  # not every share lets root do so
@@ -54,7 +54,7 @@ def leave_to_owner(path: Path) -> None:
 
 
 def secret_in(path: Path) -> str:
-    """The password in `path`; made of 32 random bytes at the first call."""
+    """Return the password in `path`, first creating it from 32 random bytes if the file is missing."""
     if not path.exists():
         write_private(path, secrets.token_hex(32).encode())
     return path.read_text().strip()

@@ -1,10 +1,6 @@
-"""What a command asks of the running node: a small file with the question, then one with the answer.
+"""File-based requests from a command to the running node, and the node's responses.
 
-    ask(folder, question, seconds)      in a command: the answer
-    tell(folder, order)                 without an answer
-    await answer_all(folder, answer)    in the node
-
-Each is done once or not at all: the node takes its file away before it begins.
+Each request is handled at most once, because the node deletes its file before it starts on it.
 """
 
 import asyncio
@@ -28,11 +24,11 @@ log = structlog.get_logger(__name__)
 
 
 class NoAnswerError(YakujoError):
-    """The node has not answered in time."""
+    """The running node did not respond to a command's request in time."""
 
 
 def ask(folder: Path, question: bytes, seconds: float = PATIENCE_SECONDS_MAX) -> bytes:
-    """The node's answer. Raises NoAnswerError."""
+    """Send a request to the running node and wait for its response. Raises NoAnswerError."""
     asked = _put(folder, question, _QUESTION)
     answer, end = asked.with_suffix(_ANSWER), time.monotonic() + seconds
     while time.monotonic() < end:
@@ -48,12 +44,12 @@ def ask(folder: Path, question: bytes, seconds: float = PATIENCE_SECONDS_MAX) ->
 
 
 def tell(folder: Path, order: bytes) -> None:
-    """Leave an order for the node, which does it as soon as it runs."""
+    """Leave a request for the node to handle as soon as it runs, without waiting for a response."""
     _put(folder, order, _ORDER)
 
 
 def _put(folder: Path, content: bytes, kind: str) -> Path:
-    """The file that holds it until the node begins."""
+    """Write a request file and return its path."""
     make_private_folder(folder / _FOLDER)
     path = folder / _FOLDER / f"{time.time_ns()}-{secrets.token_hex(4)}{kind}"
     write_private(path, content)
@@ -61,7 +57,7 @@ def _put(folder: Path, content: bytes, kind: str) -> Path:
 
 
 async def answer_all(folder: Path, answer: Callable[[bytes], Awaitable[bytes]]) -> None:
-    """Answer until cancelled. What was asked long before this began is forgotten: who asked has gone."""
+    """Handle commands' requests until cancelled. Requests that are stale at startup are discarded."""
     place = folder / _FOLDER
     place.mkdir(mode=0o700, parents=True, exist_ok=True)
     for old in place.iterdir():
@@ -76,7 +72,7 @@ async def answer_all(folder: Path, answer: Callable[[bytes], Awaitable[bytes]]) 
 
 
 def _taken(path: Path) -> bytes | None:
-    """What is asked; None where that cannot be read, which is no reason for a node to stop."""
+    """Read and delete a request file; None if it is unreadable, which must not stop the node."""
     try:
         return path.read_bytes()
     except PermissionError:

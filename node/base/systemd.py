@@ -1,4 +1,4 @@
-"""What systemd is told by a service that it has started with Type=notify (sd_notify(3))."""
+"""Notifications to systemd from a service of Type=notify (sd_notify(3))."""
 
 import asyncio
 import os
@@ -8,13 +8,13 @@ from collections.abc import Awaitable, Callable
 import structlog
 
 START_ASKED_SECONDS = 60
-"""For how much longer the start may take, told each third of it."""
+"""The extension of the startup timeout, renewed after each third of it."""
 
 log = structlog.get_logger(__name__)
 
 
 def notify(state: str) -> None:
-    """Tell systemd, where it has started us with Type=notify (sd_notify(3))."""
+    """Send a state to systemd, if it started this process with Type=notify (sd_notify(3))."""
     address = os.environ.get("NOTIFY_SOCKET")
     if not address:
         return
@@ -28,16 +28,16 @@ def notify(state: str) -> None:
 
 
 async def ask_for_time() -> None:
-    """Have systemd wait for a start that goes on, until cancelled: it ends one that is silent."""
+    """Keep extending systemd's startup timeout until cancelled, so that a slow start is not killed."""
     while True:
         notify(f"EXTEND_TIMEOUT_USEC={START_ASKED_SECONDS * 1_000_000}")
         await asyncio.sleep(START_ASKED_SECONDS / 3)
 
 
 async def feed_watchdog(progress: Callable[[], Awaitable[object]]) -> None:
-    """Tell systemd's watchdog each time that `progress` has come to an end.
+    """Ping systemd's watchdog each time `progress` completes.
 
-    It restarts a service of which it hears nothing for WatchdogSec=. Without one there is nothing to do.
+    systemd restarts a service that is silent for WatchdogSec=. Returns at once if there is no watchdog.
     """
     microseconds = int(os.environ.get("WATCHDOG_USEC", "0"))
     if not microseconds or os.environ.get("WATCHDOG_PID", str(os.getpid())) != str(os.getpid()):

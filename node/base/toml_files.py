@@ -1,10 +1,4 @@
-"""TOML files that people write: read, checked, and all that is wrong told in sentences, each at its place.
-
-tables_in(path, SomeError) -> what the file holds
-made_of(SomeModel, tables, SomeError, f"{path}: ") -> SomeModel
-faults_of(error, SomeModel) -> places and sentences
-is_another(tables, SomeModel) -> whether another file was meant
-"""
+"""Reading and validating hand-written TOML files, with a plain sentence and a location for each error."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -23,13 +17,13 @@ from adapters.unreadable import unreadable
 from canonical.base import Canonical
 
 AnyModel: TypeAlias = type[BaseModel | Canonical]
-WHOLE = "the document"  # as a place: all of it
+WHOLE = "the document"  # the location of an error in the whole file
 
 Made = TypeVar("Made", bound=Canonical)
 
 
 def tables_in(path: Path, refused: type[YakujoError], bytes_max: int | None = None) -> dict[str, Any]:
-    """What a file holds, with figures as Decimal. Raises `refused` where it is no TOML, or too large."""
+    """Parse a TOML file, with floats as Decimal. Raises `refused` if unreadable, invalid or too large."""
     try:
         if bytes_max is not None and path.stat().st_size > bytes_max:
             raise refused(f"{path} has more than {bytes_max} bytes: it is another file than was asked for")
@@ -41,9 +35,9 @@ def tables_in(path: Path, refused: type[YakujoError], bytes_max: int | None = No
 
 
 def made_of(model: type[Made], given: Mapping[str, Any], refused: type[YakujoError], place: str = "") -> Made:
-    """The object with these fields. place: where they stand, "FILE: ", if they were read.
+    """Build a `model` from the fields in `given`. place: a prefix for errors, such as "FILE: ".
 
-    Raises `refused` with all that is wrong, each fault in a line.
+    Raises `refused` with one line for each error.
     """
     try:
         return model.model_validate(given)
@@ -53,9 +47,9 @@ def made_of(model: type[Made], given: Mapping[str, Any], refused: type[YakujoErr
 
 
 def faults_of(error: ValidationError, model: AnyModel) -> Iterator[tuple[str, str]]:
-    """All faults as place and sentence. Of lists, the places count from 1.
+    """Yield each pydantic validation error as a location and a sentence. List indexes count from 1.
 
-    A name that is missing because it is misspelt is one fault.
+    A misspelt key counts as one error, not as both an unknown and a missing key.
     """
     faults = error.errors(include_url=False)
     missing = {tuple(fault["loc"]) for fault in faults if fault["type"] == "missing"}
@@ -76,7 +70,7 @@ def faults_of(error: ValidationError, model: AnyModel) -> Iterator[tuple[str, st
 
 
 def _faults_below_misspelt(fault: Any, model: AnyModel) -> Iterator[tuple[str, str]]:
-    """What else is wrong in a table whose own name is misspelt."""
+    """Yield the other errors in a table whose own name is misspelt."""
     *above, name = fault["loc"]
     holder, holders = _followed(model, tuple(above))
     fields = {known: field for one in holders.values() for known, field in one.model_fields.items()}
@@ -91,7 +85,7 @@ def _faults_below_misspelt(fault: Any, model: AnyModel) -> Iterator[tuple[str, s
 
 
 def _follows(fault: Any, faults: Sequence[Any]) -> bool:
-    """Whether a list is only too short because what stands in it is wrong."""
+    """Return whether a list is too short only because its items are invalid."""
     place = fault["loc"]
     return fault["type"] == "too_short" and any(
         other["loc"][: len(place)] == place != other["loc"] for other in faults
@@ -99,7 +93,7 @@ def _follows(fault: Any, faults: Sequence[Any]) -> bool:
 
 
 def _faults_of_no_kind(fault: Any, model: AnyModel) -> Iterator[tuple[str, str]]:
-    """All that is wrong in a table whose kind is missing or unknown: by the kind that was probably meant."""
+    """Yield the errors in a table whose `kind` is missing or unknown, assuming the likeliest kind."""
     written, models = _followed(model, fault["loc"])
     known = sorted({name for one in models.values() for name in one.model_fields})
     given = dict(fault["input"])
@@ -135,16 +129,16 @@ def _faults_within(
 
 
 def is_another(given: Mapping[str, Any], model: AnyModel) -> bool:
-    """Whether a file was written as something else: it lacks needed names, and has several unknown ones.
+    """Return whether TOML data is another kind of file: it lacks required keys and has unknown ones.
 
-    A single such name may be a misspelt one.
+    A single unknown key does not count, as it may be a misspelling.
     """
     needed = {name for name, field in model.model_fields.items() if field.is_required()}
     return not needed <= given.keys() and len(given.keys() - model.model_fields.keys()) > 1
 
 
 _KIND = "kind"
-"""Says which of several models a table is."""
+"""The key that selects one of several models for a table."""
 _NO_KIND = ("union_tag_not_found", "union_tag_invalid")
 _UNKNOWN = ("extra_forbidden", "unexpected_keyword_argument")
 _MISSING = {"missing": "it is missing: add it", "union_tag_not_found": "kind is missing: add it"}
@@ -157,21 +151,21 @@ _NO_NUMBER = dict.fromkeys(
 
 
 def alike(name: str, known: Sequence[str]) -> list[str]:
-    """The one of `known` that was probably meant, if any."""
+    """Return a list with the name in `known` that `name` probably misspells; empty if there is none."""
     plain = name.replace("_", "").replace("-", "").lower()
     same = [other for other in known if other.replace("_", "") == plain]
     return same[:1] or get_close_matches(name, known, n=1)
 
 
 def place_of(steps: tuple[int | str, ...]) -> str:
-    """A place as a reader counts: rules.commission.tariffs[1].bands[2].rate."""
+    """Format a pydantic error location with indexes from 1: rules.commission.tariffs[1].bands[2].rate."""
     named = (step for step in steps if step != "[key]")  # pydantic's word for a name in a table
     text = "".join(f"[{step + 1}]" if isinstance(step, int) else f".{step}" for step in named)
     return text.lstrip(".") or WHOLE
 
 
 def _sentence(fault: Any, model: AnyModel) -> str:
-    """What is wrong and what to do, without pydantic's own words where a practitioner would not use them."""
+    """Describe an error and its remedy without pydantic's jargon."""
     context, given = fault.get("ctx", {}), fault["input"]
     match fault["type"]:
         case kind if kind in _MISSING:
@@ -214,13 +208,13 @@ def _no_text(given: object) -> str:
 
 def _unknown(model: AnyModel, place: tuple[int | str, ...]) -> str:
     name, known = str(place[-1]), _names_at(model, place[:-1])
-    close = [] if name in model.model_fields else alike(name, known)  # whoever adds a line does so at the end
+    close = [] if name in model.model_fields else alike(name, known)  # users add lines at the end
     hint = _elsewhere(model, name, place[0]) or f"known are {', '.join(known)}"
     return f"there is no {name} here: {f'do you mean {close[0]}?' if close else hint}"
 
 
 def _elsewhere(model: AnyModel, name: str, here: int | str) -> str:
-    """Where in the file a name belongs that does not belong here; empty if nowhere."""
+    """Return a hint on where in the file a misplaced key belongs; empty if nowhere."""
     if name in model.model_fields:
         return "it counts only above the first line in square brackets: move it there"
     tables = [
@@ -242,7 +236,7 @@ def _names_at(model: AnyModel, steps: tuple[int | str, ...]) -> list[str]:
 def _followed(
     model: AnyModel, steps: tuple[int | str, ...]
 ) -> tuple[tuple[int | str, ...], dict[str, AnyModel]]:
-    """The steps that stand in the file, and the models at their end by kind."""
+    """Return the location's steps as written in the file, and the models at its end by kind."""
     models, written = {"": model}, list[int | str]()
     for step in steps:
         if isinstance(step, str) and step in models and len(models) > 1:  # the kind of one of several

@@ -1,10 +1,7 @@
-"""A program of the node's own that does a part of its work in another process, and ends when the node does.
+"""Child processes that do part of the node's work and exit with the node.
 
-    worker = WorkerProcess("node.judges.judge", setup)       in the node
-    await worker.ask(question)
-    work(make)                                                  in the program's `main`
-
-Both sides speak through the program's standard input and output, in turns.
+The node uses WorkerProcess, and the child's `main` calls `work`. They exchange one request and one response
+at a time over the child's standard input and output.
 """
 
 import asyncio
@@ -34,26 +31,26 @@ log = structlog.get_logger(__name__)
 
 
 class Worker(Protocol):
-    """A process of the node's as rooms use it: see WorkerProcess."""
+    """The interface of a child process that answers the node's requests, as WorkerProcess implements it."""
 
     @property
     def begun(self) -> int:
-        """How often one has begun."""
+        """The number of times the process has been started."""
         ...
 
     async def run(self) -> None:
-        """Keep it running until cancelled."""
+        """Keep the process running until cancelled."""
         ...
 
     async def ask(self, question: object) -> Any:
-        """The answer."""
+        """Send a request to the process and return its response."""
         ...
 
 
 class WorkerProcess:
-    """The program as the node sees it. Where it ends, another one begins. Used in the event loop alone.
+    """A child process of the node that is restarted whenever it exits. For use in the event loop only.
 
-    begun: how often one has begun: it knows nothing of what those before it were told.
+    begun: how often it has been started. A restarted process remembers nothing of earlier requests.
     """
 
     def __init__(self, module: str, setup: object) -> None:
@@ -63,7 +60,7 @@ class WorkerProcess:
         self.begun = 0
 
     async def run(self) -> None:
-        """Keep it running until cancelled."""
+        """Keep the process running until cancelled, restarting it with a growing delay."""
         loop, pause = asyncio.get_running_loop(), AGAIN_SECONDS_MIN
         while True:
             at = loop.time()
@@ -76,7 +73,7 @@ class WorkerProcess:
             await asyncio.sleep(pause)
 
     async def ask(self, question: object) -> Any:
-        """The answer; None where there is no such process, or it ends meanwhile. One question at a time."""
+        """Send one request at a time and return the response; None if the process is down or exits."""
         process = self._process
         if process is None:
             return None
@@ -111,9 +108,9 @@ class WorkerProcess:
 
 
 async def started(module: str, buffer_bytes: int = _LINE_BYTES_MAX) -> asyncio.subprocess.Process:
-    """Start a module as a program, in a session of its own: Ctrl-C on a terminal reaches the node alone.
+    """Run a module as a child process in its own session, so that Ctrl-C reaches only the node.
 
-    buffer_bytes: how much of what it says is held until it is read; a line may not be longer.
+    buffer_bytes: how much of its output is buffered, which is also the longest line.
     """
     paths = [str(Path(__file__).parents[2]), os.environ.get("PYTHONPATH", "")]
     return await asyncio.create_subprocess_exec(
@@ -130,7 +127,7 @@ async def started(module: str, buffer_bytes: int = _LINE_BYTES_MAX) -> asyncio.s
 
 
 async def ended(process: asyncio.subprocess.Process) -> None:
-    """It ends when nothing can come from the node any more; by force where it does not."""
+    """Stop a child process by closing its standard input, and kill it if it does not exit in time."""
     assert process.stdin is not None
     process.stdin.close()
     try:
@@ -144,13 +141,13 @@ async def ended(process: asyncio.subprocess.Process) -> None:
 
 
 def work(make: Callable[[Any], Callable[[Any], object]]) -> None:
-    """Answer what the node on the other end asks, until it ends. make: gives what answers, by the setup."""
+    """Answer the node's requests in a child process until EOF. make: builds the handler from the setup."""
     configure_logging()
     take_over_errors()
     answers = os.fdopen(os.dup(sys.stdout.fileno()), "wb", buffering=0)
     for pipe in (sys.stdin, answers):
         _widen(pipe.fileno())
-    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # what is logged is no answer
+    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keep stray output out of the responses
     with rare_collections(WITHOUT_TASKS), suppress(EOFError, BrokenPipeError):
         answer = make(_heard(sys.stdin.buffer))
         while True:
@@ -160,9 +157,9 @@ def work(make: Callable[[Any], Callable[[Any], object]]) -> None:
 
 
 def _widen(pipe: int) -> None:
-    """Have a pipe hold a whole answer, so that neither side waits for the other in the middle of it."""
+    """Enlarge a pipe to hold a whole response, so that neither side blocks in the middle of one."""
     if hasattr(fcntl, "F_SETPIPE_SZ"):  # Linux
-        with suppress(OSError):  # this user has all the room that it may have for pipes
+        with suppress(OSError):  # this user's pipe buffer quota is used up
             fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, _PIPE_BYTES)
 
 
@@ -172,7 +169,7 @@ def _framed(said: object) -> bytes:
 
 
 def _heard(source: BinaryIO) -> Any:
-    """What was said next. Raises EOFError at the end, also where the node was killed in the middle of it."""
+    """Read the next message. Raises EOFError at the end, also if the node was killed mid-message."""
     size = int.from_bytes(source.read(_SIZE_BYTES), "big")
     said = source.read(size)
     if not size or len(said) < size:

@@ -1,7 +1,7 @@
-"""What people say and do about trades, beside what is matched: entries of their own on the ledger.
+"""Trade notes and user actions: ledger entries that take no part in matching.
 
-word     what both sides of a trade read: notes, who has it in hand, reminders
-deed     what somebody has done for an institution, which its own SPs alone can read
-case     how a trade stands by the words about it
-taking   takes both from the ledger
+word     notes, assignments and reminders, which both parties to a trade read
+deed     actions of an institution's users, which only its own providers can read
+case     a trade's assignee and open reminder, derived from its notes
+taking   stores both kinds from the ledger
 """

@@ -1,4 +1,4 @@
-"""How a trade stands by what people have said of it: who has it in hand, and who waits for an answer."""
+"""Derive from a trade's notes who is assigned to it and who owes a reply."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -8,9 +8,9 @@ from node.casework.word import KnownWord, Saying, Word
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """said: all that counts, in order. hand: the word by which somebody has the trade in hand.
+    """A trade's valid notes (`said`), current assignment (`hand`) and unanswered reminder.
 
-    turn: the id of the last word that changed who has it. reminder: one that its other side has not answered.
+    turn: the id of the last note that changed the assignment.
     """
 
     said: tuple[Word, ...] = ()
@@ -20,16 +20,16 @@ class Case:
 
     @property
     def last(self) -> str:
-        """The id of the last word."""
+        """The id of the last note; empty if there is none."""
         return self.said[-1].id if self.said else ""
 
     def asks(self, institution: str) -> bool:
-        """Whether an institution has been reminded, and has not answered."""
+        """Return whether an institution has been sent a reminder and has not replied."""
         return self.reminder is not None and self.reminder.institution != institution
 
 
 def case_of(words: Iterable[KnownWord]) -> Case:
-    """How a trade stands. Of two who take it at once, the first on the ledger has it."""
+    """Derive a trade's case from its notes. Of two simultaneous assignments, the first recorded wins."""
     said, hand, turn, reminder = list[Word](), None, "", None
     for word, _ in words:
         if word.saying in (Saying.TAKEN, Saying.HANDED_BACK):

@@ -1,9 +1,7 @@
-"""A deed: what somebody has done for an institution. Its own SPs alone can read it.
+"""The audit trail of users' actions on trades, readable only by their institution's providers.
 
-queue_deed(connection, deed) -> bool      in the transaction of what is done; False if it is there already
-deeds(view.connection, lei, trade=..., first=..., last=...)      those that this node knows, in order
-
-A deed is there from when it is queued: its position is None until the ledger has it.
+Queue an action in the transaction that carries it out. It is visible from then on; its position is None until
+the ledger has it.
 """
 
 import sqlite3
@@ -42,7 +40,7 @@ _IS_KNOWN = """
 
 
 class Did(Term):
-    """What somebody has done with an offer (node.acts.offers)."""
+    """A user's step on an available action: performed, proposed, approved or turned down."""
 
     ACTED = "acted"
     PROPOSED = "proposed"
@@ -51,12 +49,12 @@ class Did(Term):
 
 
 class Deed(Canonical):
-    """institution: for which. id: of those with the same one, the first counts.
+    """Audit record of one user's action on a trade for an institution.
 
-    person: the name by which somebody signs in; full_name: as people know it. trade: its id. position: of the
-    trade as that person saw it. offer: its name; act: what kind of offer it is. at: microseconds since 1970,
-    UTC. about: the id of the deed that this one answers. words: what the person says to it. messages: what is
-    proposed, as it would arrive.
+    id: of records with the same id, the first counts. person: the login name. position: the trade's ledger
+    position as the user saw it. offer, act: the name and kind of the available action. at: microseconds since
+    1970, UTC. about: the id of the proposal that this answers. words: the user's comment. messages: the
+    proposed messages, as they would arrive.
     """
 
     institution: Lei
@@ -74,7 +72,7 @@ class Deed(Canonical):
     messages: Annotated[str, Field(max_length=MESSAGES_CHARACTERS)] = ""
 
     def is_by(self, name: str, full_name: str) -> bool:
-        """Whether that person has done it, under this name or at another SP."""
+        """Return whether this user performed the action, under this login or at another provider."""
         return is_same_person((name, full_name), (self.person, self.full_name))
 
 
@@ -82,7 +80,7 @@ DEED: TypeAdapter[Deed] = TypeAdapter(Deed)
 
 
 class KnownDeed(NamedTuple):
-    """A deed, where it stands on the ledger, through which SP it came, and the business day of its seal."""
+    """A user action with its ledger position (None if pending), provider and business day."""
 
     deed: Deed
     position: int | None
@@ -91,12 +89,12 @@ class KnownDeed(NamedTuple):
 
 
 def answer_to(proposal: str) -> str:
-    """The id of what answers a proposal, so that one answer counts."""
+    """Return the fixed id for a proposal's approval or rejection, so that only one decision counts."""
     return f"answer:{proposal}"
 
 
 def queue_proposal(connection: sqlite3.Connection, deed: Deed) -> None:
-    """Queue a proposal, once; anew where the last one like it was answered."""
+    """Queue a proposed action once; under a new id if an identical proposal was already decided."""
     name, number = deed.id, 2
     while each(connection, _IS_KNOWN, deed.institution, answer_to(deed.id)):
         deed = deed.model_copy(update={"id": f"{name}:{number}"})
@@ -105,7 +103,7 @@ def queue_proposal(connection: sqlite3.Connection, deed: Deed) -> None:
 
 
 def queue_deed(connection: sqlite3.Connection, deed: Deed) -> bool:
-    """Queue it for the ledger; False where a deed with its id is known. Raises ValueError if too long."""
+    """Queue a user action for the ledger; False if its id is known. Raises ValueError if too long."""
     content = canonical_bytes(deed)
     if len(content) > BYTES_MAX:
         raise ValueError(f"a deed has at most {BYTES_MAX} bytes, this one {len(content)}")
@@ -123,7 +121,7 @@ def deeds(
     first: date | None = None,
     last: date | None = None,
 ) -> Iterator[KnownDeed]:
-    """What was done for an institution, about a trade, and on the days from `first` to `last`."""
+    """Yield an institution's user actions in order, optionally for one trade or a range of days."""
     days = (one.isoformat() if one is not None else None for one in (first, last))
     for content, position, sp, day in each(connection, _FIND, institution, trade, *days):
         yield KnownDeed(Deed.model_validate_json(content), position, sp, date.fromisoformat(day))

@@ -1,4 +1,4 @@
-"""Words and deeds of the ledger, as this node's keys open them; those of a destroyed day go with it."""
+"""Decrypt and store trade notes and user actions from the ledger, and delete those of destroyed days."""
 
 import datetime
 import sqlite3
@@ -14,7 +14,7 @@ from node.sealing.sealing import DaySecret, SealBrokenError, open_sealed
 
 
 class Casework:
-    """Used by the writer's thread alone."""
+    """Stores trade notes and user actions read from the ledger. Writer thread only."""
 
     def __init__(self, register: Register, secrets: OwnSecrets) -> None:
         self._register = register
@@ -23,7 +23,7 @@ class Casework:
     def take_word(
         self, connection: sqlite3.Connection, sp: str, position: int, raw: bytes, secret: DaySecret
     ) -> None:
-        """Keep a word that stood sealed in a block of `sp`. Raises SealBrokenError."""
+        """Store a decrypted trade note from a block of provider `sp`. Raises SealBrokenError."""
         try:
             word = from_canonical_bytes(WORD, raw)
         except ValueError as error:
@@ -35,7 +35,7 @@ class Casework:
         connection.execute("INSERT OR IGNORE INTO word VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", row)
 
     def take_deed(self, connection: sqlite3.Connection, sp: str, position: int, entry: SealedEntry) -> None:
-        """Keep a deed that stands sealed in a block of `sp`, if it is for this node. Raises SealingError."""
+        """Decrypt and store a user action, if this node has its key. Raises SealingError."""
         secret = self._secrets.to_open(connection, entry.key_id)
         if secret is None:
             return
@@ -50,7 +50,7 @@ class Casework:
         connection.execute("INSERT OR IGNORE INTO deed VALUES (?, ?, ?, ?, ?, ?, ?)", row)
 
     def forget_deeds(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> bool:
-        """Drop those of a destroyed day; whether a long-lived key could open one of them still."""
+        """Delete a destroyed day's user actions; return whether a long-lived key could still open one."""
         connection.execute("DELETE FROM deed WHERE institution = ? AND day = ?", (lei, day.isoformat()))
         return self._secrets.forget(connection, lei, day)
 

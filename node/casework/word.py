@@ -1,10 +1,7 @@
-"""A word about a trade, which both sides read: a note, who has it in hand, a reminder. No part of matching.
+"""Comments, assignments and reminders on a trade, which both parties read and matching ignores.
 
-queue_word(connection, word, broker, investor)          False if it is there already
-words(view.connection, names, broker, investor)         those about a trade, in order
-
-names: of both halves of the trade: what was said of either before they were paired stays with it. A word is
-there from when it is queued: its position is None until the ledger has it.
+Notes are looked up by the ids of both sides of a trade, so those written before pairing stay with it. A note
+is visible once queued; its position is None until the ledger has it.
 """
 
 import json
@@ -40,7 +37,7 @@ _IS_KNOWN = """
 
 
 class Saying(Term):
-    """What a word does."""
+    """Kind of trade note: comment, assignment, release of an assignment, or reminder."""
 
     NOTE = "note"
     TAKEN = "taken"  # somebody has the trade in hand from here on
@@ -49,10 +46,10 @@ class Saying(Term):
 
 
 class Word(Canonical):
-    """institution: whose word it is. id: of those with the same one, the first counts.
+    """A user's comment, assignment or reminder on a trade, visible to both parties.
 
-    trade: its id. person: who says it, by full name. at: microseconds since 1970, UTC. after: the id of the
-    word that it follows; of TAKEN and HANDED_BACK, of the last one before that changed who has the trade.
+    id: of notes with the same id, the first counts. person: full name. at: microseconds since 1970, UTC.
+    after: the id of the previous note; for TAKEN and HANDED_BACK, of the last change of assignment.
     """
 
     institution: Lei
@@ -69,14 +66,14 @@ WORD: TypeAdapter[Word] = TypeAdapter(Word)
 
 
 class KnownWord(NamedTuple):
-    """A word, and where it stands on the ledger."""
+    """A trade note with its ledger position, which is None while it is pending."""
 
     word: Word
     position: int | None
 
 
 def queue_word(connection: sqlite3.Connection, word: Word, broker: str, investor: str) -> bool:
-    """Queue it for the ledger; False where a word with its id is known."""
+    """Queue a trade note for the ledger; return False if a note with its id is known."""
     if each(connection, _IS_KNOWN, word.institution, word.id):
         return False
     queue_beside(connection, "word", canonical_bytes(word), word.institution, broker, investor)
@@ -86,7 +83,7 @@ def queue_word(connection: sqlite3.Connection, word: Word, broker: str, investor
 def words(
     connection: sqlite3.Connection, names: Iterable[str], broker: str, investor: str
 ) -> list[KnownWord]:
-    """What both sides have said about a trade, or some."""
+    """Return both parties' notes on the trades with the ids `names`, in order, pending ones last."""
     asked = (json.dumps(list(names)), broker, investor)
     rows = [*each(connection, _OF_TRADE, *asked), *each(connection, _WAITING, *asked)]
     return [KnownWord(Word.model_validate_json(said), position) for said, position in rows]

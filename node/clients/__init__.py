@@ -1,13 +1,13 @@
-"""A client: its settings and mappings, what its bytes say, what it may read, and how it is refused.
+"""Clients: their settings and mappings, parsing of their messages, read permissions and rejections.
 
 client, canonical_client    a client with its format and mappings, or one that needs none
-settings_files, exposed     the files that clients are served by; clients in whose name strangers could log on
-links                       what carries its bytes
+settings_files, exposed     clients' configuration files; clients that strangers could log on as
+links                       the transports that carry clients' bytes
 parsing                     bytes to messages
-directory, defaults         parties, securities, accounts by the master data; what is left out or said twice
-native_fields               where its own messages have what the layout names otherwise
-known_fields                what earlier releases do not know
-reading_rights              who may read what of an institution
-trust_bank                  what a trust bank may say
-refusals                    what was refused, for operators
+code_lookup, defaults       resolves parties, securities and accounts; fills in and cross-checks fields
+native_fields               finds the native field behind a canonical one
+known_fields                strips fields that older releases do not know
+reading_rights              who may read which data of an institution
+trust_bank                  what a trust bank may send
+refusals                    builds rejections
 """

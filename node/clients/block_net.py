@@ -1,8 +1,8 @@
-"""The net amount of a whole block, where its accounts have none of their own (FIX 118 without 154).
+"""Handle a block-level net amount when the accounts have none of their own (FIX 118 without 154).
 
-What an account pays follows from its quantity, price and charges. A block that comes to another amount has
-charges that no account has: of one account they are its own, of several nobody can tell whose they are. Where
-the client says nothing of them, they are the commission and the tax on it.
+An account's net amount follows from its quantity, price and charges. Any excess in the block's amount is
+unlisted charges: a single account gets them, but they cannot be split among several. If the client states no
+charges, they are taken as commission and the tax on it.
 """
 
 from collections.abc import Sequence
@@ -27,7 +27,7 @@ _ROUNDED_PER_FUND = 2  # gross amount and tax, each by less than the smallest un
 
 
 def wrong_scale(document: Tree, whole: Tree) -> Sequence[Problem]:
-    """Report a net amount in another unit than quantity x price: such a difference is no commission."""
+    """Report a block net amount in another unit than quantity x price, which cannot be commission."""
     block, side = document.get("block", {}), document.get("terms", {}).get("side")
     if not _has_value(block) or block["price"].get("currency") != whole["currency"]:
         return ()
@@ -45,9 +45,9 @@ def _sum_of(amounts: Sequence[Tree | None]) -> Decimal:
 
 
 def share_out(document: Tree, whole: Tree, given: Sequence[Tree], rules: Rules) -> Sequence[Problem]:
-    """Give the only fund the block's net amount; of several, tell where theirs do not come to it.
+    """Give a single fund the block's net amount; for several, report if theirs do not add up to it.
 
-    given: the funds that had no net amount, as the client gave them. rules: say what tax is on commission.
+    given: the funds without a net amount, as the client sent them. rules: give the tax on commission.
     """
     funds, terms = document["funds"], document.get("terms", {})
     is_sound = terms.get("side") in list(Side) and isinstance(terms.get("trade_date"), date)

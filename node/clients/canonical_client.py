@@ -1,4 +1,4 @@
-"""Clients that speak the canonical layout itself: nothing is mapped, and nothing is lost on the way."""
+"""Clients that send and receive the canonical JSON layout itself, without mappings or loss."""
 
 from collections.abc import Mapping, Sequence
 from datetime import date
@@ -32,13 +32,13 @@ from node.setup.settings import ClientSettings
 
 
 def client_of(settings: ClientSettings, network: Network, provider_bic: str | None) -> Client:
-    """A client by its settings. Raises SettingsError, MappingError."""
+    """Build a client from its settings. Raises SettingsError, MappingError."""
     kind = CanonicalClient if settings.format.unmapped else Client
     return kind(settings, network, provider_bic)
 
 
 class CanonicalClient(Client):
-    """A client without mappings."""
+    """A client that uses the canonical JSON layout and needs no mappings."""
 
     @override
     def _load(self, provider_bic: str | None) -> None:
@@ -46,53 +46,53 @@ class CanonicalClient(Client):
 
     @override
     def is_information(self, name: str, decoded: Decoded) -> bool:
-        """Never: a submission is meant."""
+        """Return False: canonical messages are never for information only."""
         return False
 
     @override
     def is_custodian(self, name: str) -> bool:
-        """Never: custodians have formats of their own."""
+        """Return False: custodians use their own formats."""
         return False
 
     @override
     def is_fill(self, name: str, decoded: Decoded) -> bool:
-        """Never: a notice is of the whole block."""
+        """Return False: a canonical notice covers the whole block."""
         return False
 
     @override
     def needs_store(self, name: str, decoded: Decoded) -> bool:
-        """Never: a submission says all that it means."""
+        """Return False: a canonical submission is self-contained."""
         return False
 
     @override
     def names_own(self, name: str, decoded: Decoded) -> bool:
-        """Never: it names both sides."""
+        """Return False: a canonical message names both parties."""
         return False
 
     @override
     def is_cumulative(self, name: str) -> bool:
-        """Never: it says what it replaces."""
+        """Return False: a canonical message states what it replaces."""
         return False
 
     @override
     def sends_funds_alone(self, name: str) -> bool:
-        """Each message goes by its own name."""
+        """Return False: each canonical message keeps its own reference."""
         return False
 
     @property
     @override
     def may_confirm_singly(self) -> bool:
-        """Never: it says itself what the block is."""
+        """Always False: a canonical client states its block itself."""
         return False
 
     @override
     def decode(self, raw: bytes) -> tuple[Decoded, ...]:
-        """The submission in `raw`."""
+        """Decode the JSON submission in `raw`."""
         return self._json.decode(raw)
 
     @override
     def survey(self, file: BinaryIO) -> Survey:
-        """Nothing to cut: a submission counts as a whole."""
+        """Return no sections: a canonical submission cannot be split."""
         return Survey()
 
     @override
@@ -104,7 +104,7 @@ class CanonicalClient(Client):
         complete: Complete = LEFT,
         head: Decoded | None = None,
     ) -> Read:
-        """What it says."""
+        """Validate a JSON submission, and return its messages and problems."""
         own = Party(lei=self.institution.lei)
         messages, problems, document = submitted(_text(parts), self.institution.role.value, own)
         said = document.get("messages", [document])  # one may come without its list
@@ -121,36 +121,36 @@ class CanonicalClient(Client):
     def located(
         self, name: str, parts: Sequence[Decoded], given: Mapping[str, str], problems: Sequence[Problem]
     ) -> tuple[Problem, ...]:
-        """Problems that were found after reading, at their JSON pointers."""
+        """Return the problems, each pointing at its JSON pointer in the submission."""
         own = Party(lei=self.institution.lei)
         _, _, document = submitted(_text(parts), self.institution.role.value, own)
         return tuple(pointed(document, problem) for problem in problems)
 
     @override
     def echo(self, name: str, *parts: Decoded) -> dict[str, str]:
-        """Nothing: answers name what they are about."""
+        """Return no fields: canonical answers cite the message that they refer to."""
         return {}
 
     @override
     def foreign_echo(
         self, submission: Submission, cancelled: Submission | None = None
     ) -> tuple[str, dict[str, str]] | None:
-        """The same for what was sent through another SP."""
+        """Return the canonical mapping name and no fields, for a message sent through another provider."""
         return CANONICAL, {}
 
     @override
     def answer(self, name: str, answer: Answer, echo: Mapping[str, str]) -> list[bytes]:
-        """The answer as it is."""
+        """Encode the answer as canonical JSON."""
         return [canonical_bytes(answer)]
 
     @cached_property
     def alleged_with(self) -> str | None:
-        """It is told what is alleged."""
+        """The canonical mapping name: this client always receives alleged trades."""
         return CANONICAL
 
     @override
     def messages_copied(self, messages: Sequence[Message]) -> Sequence[Message]:
-        """Each by itself."""
+        """Return all messages: each is copied separately."""
         return messages
 
     @override
@@ -160,17 +160,17 @@ class CanonicalClient(Client):
         echo: Mapping[str, str] = MappingProxyType({}),
         earlier: Message | None = None,
     ) -> list[bytes]:
-        """The message as it is, where the client wants its kind."""
+        """Encode the message as canonical JSON, if the client wants copies of its kind."""
         return [canonical_bytes(message)] if message.kind in self.settings.copies else []
 
     @override
     def tells_cancellations(self, earlier: Message) -> bool:
-        """A copy is the message as it is, and a cancellation is one too."""
+        """Return False: a cancellation is copied like any other message."""
         return False
 
     @override
     def result_for_third_party(self, answer: Answer) -> list[bytes]:
-        """The answer as it is, where the client wants results."""
+        """Encode the answer as canonical JSON, if the client wants results."""
         return [canonical_bytes(answer)] if self.settings.result else []
 
 

@@ -1,7 +1,7 @@
-"""Who and what a message means: parties, instruments and accounts, looked up in the network's master data.
+"""Resolve a message's parties, instruments and accounts against the network's master data.
 
-A message may name a party by BIC or a local code, a security by its Japanese code, a fund by the broker's
-alias. What goes on the ledger names all of them in one way, or the client hears what is not known.
+A message may name a party by BIC or local code, a security by its Japanese code, and a fund by the broker's
+alias. The ledger uses one identifier for each; unknown codes are reported to the client.
 """
 
 from collections import Counter
@@ -35,7 +35,7 @@ Named = TypeVar("Named", bound=Canonical)
 
 
 class Directory:
-    """Looks up what messages name. Made once per network."""
+    """Looks up parties, securities and fund accounts by any of their codes. Built once per network."""
 
     def __init__(self, network: Network) -> None:
         self._network = network
@@ -62,9 +62,9 @@ class Directory:
     def resolve(
         self, message: Message, before: tuple[Message, Message] | None = None
     ) -> tuple[Message, tuple[Problem, ...]]:
-        """`message` with the identifiers that the ledger uses; with problems where something is not known.
+        """Return `message` with the ledger's identifiers, or unchanged with problems for unknown codes.
 
-        before: another message of the client, and what it was resolved to: what both share is taken over.
+        before: another message of the client and its resolved form, whose shared parts are reused.
         """
         problems: list[Problem] = []
         changes = _taken_over(message, *before) if before is not None else {}
@@ -97,11 +97,11 @@ class Directory:
         return changes
 
     def institution(self, party: Party) -> Institution | None:
-        """Whom a party means, by the first of its identifiers that is known."""
+        """Return the institution for a party's first known identifier, or None."""
         return next((found for _, _, found in self._named(party) if found is not None), None)
 
     def fund(self, investor: str, said: FundAccount) -> FundAccount | None:
-        """The account that the ledger uses for one of an investor; None where it has none such."""
+        """Return the ledger's account for an investor's fund code or alias; None if it is unknown."""
         if said.code != said.code.strip():  # an old system has filled its field with blanks
             said = said.model_copy(update={"code": said.code.strip()})
         account = self._accounts.get((investor, said.scheme, said.code))
@@ -119,12 +119,12 @@ class Directory:
         return self._network.calendars
 
     def partners(self, lei: str) -> tuple[str, ...]:
-        """The LEIs of those that have a relationship with an institution."""
+        """Return the LEIs of the institutions that have a relationship with this one."""
         pairs = [pair for pair in self._network.rules if lei in pair]
         return tuple(broker if investor == lei else investor for broker, investor in pairs)
 
     def rules_of(self, document: dict[str, Any]) -> Rules | None:
-        """What the two sides of a message have agreed, as its market has it; None where they are unknown."""
+        """Return the matching rules of a document's two parties in its market; None if they are unknown."""
         leis = []
         for role in (Role.BROKER, Role.INVESTOR):
             party = valid(Party, document.get(role.value))
@@ -144,7 +144,7 @@ class Directory:
         return market.rules_on(day, rules, self._network.calendars) if market is not None else rules
 
     def unknown_in(self, document: dict[str, Any]) -> tuple[Problem, ...]:
-        """What is not known of the codes in a message that is refused for something else already."""
+        """Return problems for the unknown codes in a message that is already rejected for other reasons."""
         problems: list[Problem] = []
         parties = {role: valid(Party, document.get(role.value)) for role in Role}
         known = {role: self._party(p, role, problems) for role, p in parties.items() if p is not None}
@@ -302,7 +302,7 @@ def _plain(code: str) -> str:
 
 
 def valid(model: type[Named], tree: object) -> Named | None:
-    """What `tree` names, if it is sound in itself."""
+    """Validate `tree` as `model`; return None if it is invalid."""
     try:
         return model.model_validate(tree)
     except ValidationError:

@@ -1,12 +1,11 @@
-"""What a client leaves out, what follows from the rest, and what it says in two ways.
+"""Fill in values that a client omits, and cross-check those that it states in two ways.
 
-FIX and other formats leave out the settlement date, a fund's tax and net amount at will. They follow from
-what the two sides have agreed; where they do not, such as without a calendar, the client hears what lacks.
+FIX and other formats may omit the settlement date, and a fund's tax and net amount. These follow from the
+parties' agreed rules; if they do not, such as without a calendar, the client is told what is missing.
 
-ISO 20022 and SWIFT MT have room for parties beside the side, a fund by two codes, and dates as codes.
-Mappings note the second way beside the first, under names that begin with "@". Where master data shows that
-the two mean different things, one of them is wrong: nobody can say which, so the message is rejected at the
-second. A code that the network does not know says nothing.
+ISO 20022 and SWIFT MT can state parties beside the side, a fund by two codes, and dates as codes. Mappings
+put the second form under names that begin with "@". If master data shows that the two conflict, the message
+is rejected at the second. Codes that the network does not know are ignored.
 """
 
 from collections.abc import Iterator, Sequence
@@ -48,7 +47,7 @@ _SPLITS = ("allocations", "funds")
 
 
 class Completion:
-    """Completes the documents of messages by the master data as it is now."""
+    """Fills in a parsed document's omitted dates, charges and amounts from master data and rules."""
 
     def __init__(self, directory: Directory) -> None:
         self._directory = directory
@@ -189,7 +188,7 @@ def _calculate(fund: Tree, terms: Tree, rules: Rules) -> None:
 
 
 class DoubleCheck:
-    """Completes the documents of messages, and tells what they contradict themselves in."""
+    """Fills in a parsed document's defaults, and reports values that contradict each other."""
 
     def __init__(self, directory: Directory) -> None:
         self._directory = directory

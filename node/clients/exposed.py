@@ -1,7 +1,7 @@
-"""Clients in whose name strangers could log on: no new one is taken on.
+"""Reject new clients whose link would let strangers log on in their name.
 
-What an earlier release served goes on after an upgrade. So the first start on its store notes these clients,
-each with its address. From then on they alone are served so, until their files protect them.
+Clients that an older release served keep working after an upgrade. The first start records them with their
+addresses, and only those are served unprotected, until their settings protect them.
 """
 
 import json
@@ -17,19 +17,19 @@ _NOTED = "exposed_clients"
 
 
 class Exposed:
-    """Those that go on. noted: None for the store of an earlier release, where all do."""
+    """The unprotected clients that may still be served. noted: None for an older store, allowing all."""
 
     def __init__(self, noted: frozenset[str] | None) -> None:
         self._noted = noted
 
     def fault(self, client: ClientSettings) -> str:
-        """Why a client is not served; empty where it is."""
+        """Return why a client is too exposed to be served; empty if it may be served."""
         is_noted = self._noted is None or _name_and_address(client) in self._noted
         return "" if is_noted else client.link.exposed
 
 
 def exposed_in(connection: sqlite3.Connection) -> Exposed:
-    """Those of a store that is open."""
+    """Load from an open store the unprotected clients that may still be served."""
     noted = setting(connection, _NOTED)
     if noted is not None:
         return Exposed(frozenset(json.loads(noted)))
@@ -38,7 +38,7 @@ def exposed_in(connection: sqlite3.Connection) -> Exposed:
 
 
 def exposed_at(data_folder: Path) -> Exposed:
-    """Those of a node that may be running, or may never have run. Raises StoreError."""
+    """Read the allowed unprotected clients from a data folder, even a new one. Raises StoreError."""
     path = data_folder / STORE_FILE
     if not path.exists():
         return Exposed(frozenset())
@@ -53,7 +53,7 @@ def exposed_at(data_folder: Path) -> Exposed:
 
 
 def note_exposed(connection: sqlite3.Connection, clients: Iterable[ClientSettings]) -> None:
-    """When the node starts, before anything else is in its store. Raises SettingsError for a new one."""
+    """Record the unprotected clients, first thing at start-up. Raises SettingsError for a new one."""
     here = [client for client in clients if client.link.exposed]
     before = exposed_in(connection)
     faults = [f"client {client.name}: {fault}" for client in here if (fault := before.fault(client))]

@@ -1,4 +1,4 @@
-"""Interprets the amounts of a FIX message: what 381 is the amount of, and whether they confirm the price."""
+"""Interpret the amounts of a FIX message: what tag 381 covers, and whether they confirm the price."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""Prepares the values that a mapping writes beside the fields of a settlement instruction."""
+"""Prepare the extra values that a mapping needs to write a settlement instruction."""
 
 from collections.abc import Sequence
 from decimal import Decimal
@@ -17,7 +17,7 @@ _ISSUER_CHARACTERS: Final = 4  # ISO 20022 splits a data source scheme into its 
 
 
 def prepare_values(instruction: SettlementInstruction, mappings: Sequence[MappingFile]) -> dict[str, Any]:
-    """Return the reserved names of an instruction. A standard message lists only amounts that add up."""
+    """Return an instruction's derived values for mappings. Standard messages get amounts that add up."""
     values: dict[str, Any] = {"@echo": {}, PARTIES: _parties(instruction)}
     if instruction.quantity_type is QuantityType.FACE_AMOUNT:
         values[FACE] = str(instruction.quantity)

@@ -1,6 +1,6 @@
-"""What messages say that nodes of earlier releases do not know: they would pass over the whole submission.
+"""Strip message fields that older releases do not know, since they would skip the whole submission.
 
-It is left out until the network has chosen a matching version that those releases lack.
+The fields are left out until the network has chosen a matching version that those releases lack.
 """
 
 from collections.abc import Iterable
@@ -22,32 +22,32 @@ WITH_EARLIER_RELEASES = ("matching/1", "matching/2")
 
 
 def is_known_to_all(contract: str | None) -> bool:
-    """Whether all nodes of a network know all fields. contract: its matching version; None while stopped."""
+    """Return whether this matching version implies that all nodes know matching/3's fields."""
     return contract is not None and contract.partition(":")[0] not in WITH_EARLIER_RELEASES
 
 
 def is_unknown_kind(message: Message) -> bool:
-    """Whether earlier releases know no such message: one fund that is taken back would be all to them."""
+    """Return whether a message is a trust bank's affirmation or a one-fund cancellation."""
     return isinstance(message, TrustBankAffirmation) or takes_out_a_fund(message)
 
 
 def takes_out_a_fund(message: Message) -> bool:
-    """Whether a message takes back one fund of another."""
+    """Return whether a message cancels a single fund of another message."""
     return isinstance(message, Cancellation) and message.account is not None
 
 
 def says_too_much(message: Message, contract: str | None) -> bool:
-    """Whether a message has fields that not all nodes know that judge by this matching version."""
+    """Return whether a message has fields that some nodes on this matching version do not know."""
     return (contract or "").partition(":")[0] not in WITH_MARKETS and says_more(message)
 
 
 def unmarked_transactions(messages: Iterable[Message], contract: str | None) -> tuple[Problem, ...]:
-    """Reject a repo, a loan or collateral that would lose its type, and be instructed as a trade."""
+    """Return problems for a repo, loan or collateral that would lose its type and settle as a trade."""
     return tuple(dict.fromkeys(no_trade(one for one in messages if says_too_much(one, contract))))
 
 
 def with_known_fields(message: Message, contract: str | None) -> Message:
-    """`message` as every release reads it that judges by the network's matching version."""
+    """Return `message` without the fields that some nodes on this matching version do not know."""
     if says_too_much(message, contract):
         message = _without_details(message)
     return message if is_known_to_all(contract) else _as_at_first(message)

@@ -1,4 +1,4 @@
-"""The links of a node's clients: one for each kind of transport."""
+"""Build the links of a node's clients, one for each kind of transport."""
 
 from adapters.catalog import LINKS
 from adapters.link import LargeFile, Link, Oversized, Refusals
@@ -6,10 +6,9 @@ from node.setup.settings import NodeSettings, SettingsError
 
 
 def links_of(settings: NodeSettings, refusals: Refusals) -> dict[str, Link]:
-    """The links by kind, also those that have no client yet: one may come while the node runs.
+    """Build a link of each kind, even without clients, since one may be added while the node runs.
 
-    The API's is none of them, whose clients come for what they are told: see node.api. Raises SettingsError
-    where clients' settings contradict one another.
+    API clients poll and have no link: see node.api. Raises SettingsError if clients' settings conflict.
     """
     links: dict[str, Link] = {}
     for kind, row in LINKS.items():
@@ -24,15 +23,15 @@ def links_of(settings: NodeSettings, refusals: Refusals) -> dict[str, Link]:
 
 
 class NothingRefused:
-    """What a link would have the node do, where it never comes to that."""
+    """A no-op implementation of Refusals, for links that never receive messages."""
 
     async def refused_by_engine(self, client: str, raw: bytes, reject: bytes) -> None:
-        """See Refusals."""
+        """Ignore a message that the link's engine rejected."""
 
     async def refused_unread(self, oversized: Oversized) -> None:
-        """See Refusals."""
+        """Ignore an oversized file."""
 
     async def taken_in_sections(self, large: LargeFile) -> bool:
-        """See Refusals."""
+        """Return False: the file is not read in sections."""
         del large
         return False

@@ -1,4 +1,4 @@
-"""What the trades of a list leave out that follows from their rows: the whole quantity, and a name."""
+"""Derive what an uploaded trade omits from its rows: the block quantity and a reference."""
 
 import base64
 import hashlib
@@ -16,10 +16,10 @@ _TELLING = ("broker", "investor", "terms", "block")
 
 
 def of_rows(complete: Complete, unnamed: str) -> Complete:
-    """Completes a trade by its rows, and then as `complete` does.
+    """Wrap `complete` so that it also sums the block quantity and generates a missing reference.
 
-    unnamed: what a trade has for a name that has none. It gets one that follows from what was traded, so that
-    the same trade in another file is known again.
+    unnamed: the placeholder for a missing reference. The generated one derives from the trade's content, so
+    the same trade is recognized in another file.
     """
 
     def completed(document: Tree) -> Sequence[Problem]:
@@ -36,7 +36,7 @@ def of_rows(complete: Complete, unnamed: str) -> Complete:
 
 
 def generate_reference(document: Tree, distinction: str = "") -> str:
-    """Return a reference that follows from what was traded. distinction: tells equal trades apart."""
+    """Return a reference derived from a trade's parties, terms and block, plus `distinction`."""
     told = json.dumps([document.get(name) for name in _TELLING], sort_keys=True, default=_plain)
     digest = hashlib.sha256(f"yakujo sheet 1\n{told}{distinction}".encode()).digest()
     return f"S{base64.b32encode(digest).decode()}"[:NAME_CHARACTERS]

@@ -1,4 +1,4 @@
-"""Where a client's own messages have what the layout names otherwise."""
+"""Find the field of a client's native message that corresponds to a canonical field."""
 
 import re
 
@@ -8,7 +8,7 @@ _CHOICE = re.compile(r"\[[^]]*\]")
 
 
 def own_field(mapping: MappingFile, place: str) -> str:
-    """The one native field from which a canonical one is read; empty where there is none or another."""
+    """Return the native field that a canonical field is read from; empty if none or several."""
     for rules in (mapping.field, [rule for group in mapping.group for rule in group.field]):
         fields = {plain(rule.at[0]) for rule in rules if rule.reads and _is_in(rule, place)}
         if fields:
@@ -22,5 +22,5 @@ def _is_in(rule: FieldRule, place: str) -> bool:
 
 
 def plain(place: str) -> str:
-    """A place without what chooses among its entries."""
+    """Return a field path without its bracketed selectors."""
     return _CHOICE.sub("", place)

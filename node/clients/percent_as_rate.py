@@ -1,6 +1,6 @@
-"""A commission in percent that is sent as a rate: 0.06 for 0.06 %, where 0.0006 is meant.
+"""Detect a commission percentage sent as a rate: 0.06 for 0.06 %, where 0.0006 is meant.
 
-It would be a hundred times too much. The net amount beside it tells which of the two the sender means.
+It would be a hundred times too high. The net amount shows which of the two the sender means.
 """
 
 from decimal import Decimal
@@ -13,7 +13,7 @@ _TIMES_TOO_MUCH = 10  # more than any rounding, and less than the hundred that i
 
 
 def percent_as_rate(fund: Tree) -> str:
-    """What is wrong with the rate of a fund's commission; empty where the net amount has room for it."""
+    """Return an error text if the net amount shows a commission rate to be a percentage; else empty."""
     rate, net = _decimal(fund, "commission", "amount"), _decimal(fund, "net", "amount")
     gross = _gross(fund)
     if rate is None or net is None or gross is None:

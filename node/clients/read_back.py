@@ -1,4 +1,4 @@
-"""Reads a settlement instruction back before it leaves, and compares it with the agreed trade."""
+"""Read a settlement instruction back before it is sent, and compare it with the agreed trade."""
 
 from collections.abc import Iterator, Sequence
 from decimal import Decimal, InvalidOperation
@@ -26,7 +26,7 @@ _CHECKED: Final = frozenset(
 
 
 class ReadBackError(ValueError):
-    """An instruction does not say what was agreed. The text names fields, never their values."""
+    """An encoded instruction differs from the agreed trade. The text names fields, never values."""
 
 
 def check_instruction(
@@ -36,7 +36,7 @@ def check_instruction(
     settings: FormatSettings,
     written: Sequence[bytes],
 ) -> None:
-    """Raise ReadBackError unless the bytes are the instruction. values: the reserved names beside it."""
+    """Raise ReadBackError unless `written` decodes to the instruction. values: its derived values."""
     kind = instruction.terms.transaction_type
     if instruction.function is Function.NEW and kind not in (None, TransactionType.TRADE):
         raise ReadBackError(

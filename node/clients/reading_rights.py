@@ -1,8 +1,8 @@
-"""Who may read what of an institution: `rights_of` decides it, for the API, for copies and for the page.
+"""Decide who may read which data of an institution: `rights_of` serves the API, copies and the page.
 
-Whoever is to see something of an institution gets its rights first. The institution's own clients and staff
-read all of it. A third party, such as a trust bank, reads what its file says that it hears, and so does its
-staff. The SP's operators look after the node, and read nothing of an institution for that.
+An institution's own clients and staff read everything. A third party, such as a trust bank, and its staff
+read what its settings allow. The provider's operators manage the node, which gives them no access to an
+institution's data.
 """
 
 from collections.abc import Set as AbstractSet
@@ -17,7 +17,7 @@ AGREED = "agreed"  # as `drop_copy`: copies wait until both sides agree
 
 
 class Right(Enum):
-    """What a reader can ask for. How much of a trade it then sees is in `Rights.hears`."""
+    """A kind of access that a client or user may have. `Rights.hears` limits what it sees of a trade."""
 
     OWN = auto()  # what it has sent, and what it was told
     TRADES = auto()  # the institution's trades
@@ -33,7 +33,7 @@ _FIGURES = frozenset({Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION})
 
 
 class PageRole(StrEnum):
-    """What a person does on the page. Who may act or approve may also look."""
+    """A user's role on the web page. The roles that act or approve may also view."""
 
     LOOK = "look"
     ACT = "act"
@@ -43,10 +43,10 @@ class PageRole(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Staff:
-    """A person on the page. roles: at least one. client: as which the person reads, where that is one.
+    """A user of the web page, with at least one role. client: whose permissions the user shares, if any.
 
-    institution: the LEI of the employer; empty for an operator of the SP, who has none. shown: LEIs of the
-    institutions whose figures operators may see.
+    institution: the employer's LEI; empty for the provider's operators. shown: LEIs of the institutions whose
+    figures operators may see.
     """
 
     roles: AbstractSet[PageRole]
@@ -57,10 +57,10 @@ class Staff:
 
 @dataclass(frozen=True, slots=True)
 class Hearing:
-    """What a third party hears of trades. role: of its institution.
+    """The trade data that a third party receives. role: of the institution that it serves.
 
-    copies: kinds of the other side's messages. at_once: before both sides agree, too. results: how an agreed
-    trade stands from then on. funds: codes of the accounts that it holds; none where it hears of all.
+    copies: kinds of counterparty message. at_once: even before both parties agree. results: status updates of
+    agreed trades. funds: the account codes that it holds; empty for all.
     """
 
     role: Role
@@ -72,11 +72,11 @@ class Hearing:
 
 @dataclass(frozen=True, slots=True)
 class Rights:
-    """What a client or a person may read. institution: the LEI of the one whose trades and rules these are.
+    """The permissions of a client or user on one institution's data.
 
-    client: empty for a person who reads as no client in particular: what any of the institution's has sent.
-    institution: empty for an operator of the SP alone. hears: None for who reads trades whole.
-    shown: LEIs of the institutions whose figures Right.NODE may show.
+    client: empty for a user who may read what any of the institution's clients sent. institution: its LEI;
+    empty for a provider's operator. hears: a third party's limits; None for full access. shown: LEIs of the
+    institutions whose figures Right.NODE may show.
     """
 
     client: str
@@ -87,7 +87,7 @@ class Rights:
 
 
 def rights_of(reader: Client | Staff) -> Rights:
-    """What a client or a person may read."""
+    """Return the permissions of a client or a user of the page."""
     return _of_staff(reader) if isinstance(reader, Staff) else _of_client(reader)
 
 

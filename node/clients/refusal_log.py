@@ -1,4 +1,4 @@
-"""What was refused, for operators: in the log without contents, and in the store with the client's words."""
+"""Record rejections for operators: in the log without contents, and in the store with the full text."""
 
 import json
 import sqlite3
@@ -17,7 +17,7 @@ log = structlog.get_logger(__name__)
 
 
 def note_refusal(connection: sqlite3.Connection, client: str, answer: Answer) -> None:
-    """Keep a refusal, once."""
+    """Store and log a rejection, unless it is already recorded."""
     about = answer.to[0]
     problems = [problem.model_dump(mode="json", exclude_defaults=True) for problem in answer.problems]
     cursor = connection.execute(

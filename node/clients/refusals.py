@@ -1,4 +1,4 @@
-"""What a client reads when its message is rejected, or only recorded: the answer with its text.
+"""Build the replies to client messages that are rejected or only recorded.
 
 Each sentence of the text is written where the fault is found; problem_text joins them.
 """
@@ -21,7 +21,7 @@ NO_REFERENCE = "UNKNOWN"
 
 @dataclass(frozen=True, slots=True)
 class DirectReply:
-    """A refusal to write and queue, or another word that needs no ledger. name: the mapping whose it is."""
+    """A rejection or other reply that this node sends without the ledger. name: the mapping to use."""
 
     name: str
     echo: dict[str, str]
@@ -39,7 +39,7 @@ def refusal(
     *,
     unread: bool = False,
 ) -> DirectReply:
-    """The refusal of what a client sent. unread: not even its type is known, so no usual answer fits."""
+    """Build the rejection of a client message. unread: its type is unknown, so no usual answer fits."""
     problems = tuple(
         problem.model_copy(update={"field": without_exclusions(problem.field)}) for problem in problems
     )
@@ -58,7 +58,7 @@ def refusal(
 
 
 def recorded_only(client: Client, name: str, decoded: Decoded, source: str, text: str) -> DirectReply:
-    """What the sender of a message hears that is kept, and of which nothing comes. text: why."""
+    """Build the receipt for a message that is recorded but has no effect. text: the reason."""
     said = client.read(name, (decoded,), client.given(None, source))
     answer = Answer(
         id=f"{source[:40]}-noted",
@@ -72,7 +72,7 @@ def recorded_only(client: Client, name: str, decoded: Decoded, source: str, text
 
 
 def answered_in(client: Client, said: Read, source: str) -> Source:
-    """What an answer to a native message names, as far as that could be read."""
+    """Identify the message that an answer refers to, as far as it could be parsed."""
     return Source(
         author=client.institution.role,
         kind=said.kinds[0] if said.kinds else Kind.ALLOCATION_INSTRUCTION,

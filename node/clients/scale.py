@@ -1,7 +1,7 @@
-"""Finds amounts that differ from quantity x price by a change of unit: pence, percent or thousands.
+"""Find amounts that differ from quantity x price by a change of unit: pence, percent or thousands.
 
-Both sides can make the same mistake and then agree, so the matching would not find it. Every other
-difference is left to the matching.
+Both parties can make the same error and then agree, so the matching would not find it. Every other difference
+is left to the matching.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -84,7 +84,7 @@ def value_of(part: BlockFigures | FundFigures) -> Decimal:
 
 
 def amount_of(fund: FundFigures, side: Side) -> StatedAmount:
-    """Return the gross amount, with which the layout has compared the net amount; else the net amount."""
+    """Return a fund's amount to compare with quantity x price: gross if stated, otherwise net."""
     if fund.gross is None:
         return _net_amount_of(fund, side)
     accrued = fund.accrued.amount if fund.accrued is not None else _ZERO

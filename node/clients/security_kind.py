@@ -1,8 +1,8 @@
-"""Finds out what a client's message states about the kind of security: units, or a face amount.
+"""Detect whether a client's message states its quantity in units or as a face amount.
 
-The canonical layout has no field for the kind, so the node keeps the statement with the submission, for the
+The canonical layout has no such field, so the node stores the statement with the submission, for the
 settlement instruction. The standards' own fields are read here, whichever mapping a client uses. A price is
-in percent where the mapping reads it so.
+in percent if the mapping reads it so.
 """
 
 from collections.abc import Iterator, Sequence
@@ -107,7 +107,7 @@ _MULTIPLIERS: Final = {
 
 
 def stated_kind(mapping: MappingFile, parts: Sequence[Decoded], messages: Sequence[Message]) -> KindStatement:
-    """Return what the parts of one native message state. messages: what the mapping has read in them."""
+    """Return whether a native message states units or a face amount. messages: its canonical form."""
     found = {_stated_in(mapping, part.fields, messages) for part in parts} - {KindStatement.NONE}
     if found == {KindStatement.FACE_AMOUNT, KindStatement.PERCENT_OF_FACE}:
         return KindStatement.PERCENT_OF_FACE
@@ -183,7 +183,7 @@ def _may_be_bond_in_units(format_kind: str, fields: Tree) -> bool:
 
 
 def reads_percent(level: Level, native: Tree) -> bool:
-    """Tell whether one of the rules reads a price in percent from these fields."""
+    """Return whether any mapping rule at this level reads a price in percent from these fields."""
     rules, groups = _percent_rules(level)
     for rule in rules:
         if all(condition.holds(native) for condition in rule.conditions):

@@ -1,4 +1,4 @@
-"""Checks a message against itself once it is read: for a node, an upload and `yakujo map try` alike."""
+"""Check a parsed message for internal consistency, for a node, an upload and `yakujo map try` alike."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -26,7 +26,7 @@ _NET_OF_FUND: Final = re.compile(r"funds\.([0-9]+)\.net")
 
 
 def self_checked(mapping: MappingFile | None, parts: Sequence[Decoded], said: Read, locate: Locate) -> Read:
-    """Return `said`, rejected if its figures contradict one another or its price has no clear unit.
+    """Return the parsed message, rejected if its figures conflict or its price has no clear unit.
 
     mapping: None for the canonical layout itself.
     """

@@ -1,10 +1,6 @@
-"""An upload as the node stores it: the previewed messages and the person's answers, followed by the file.
+"""The stored form of an upload: a header with the previewed messages and the user's answers, then the file.
 
-    raw = packed(SheetHead(name="20 November.xlsx", trades=...), file)
-    opened(raw) -> (head, file)      (None, raw) where it is something else
-
-Earlier releases stored a mapping in place of the messages, and such an upload is still read by it. Its
-constants are the defaults of rules at "@nowhere", a place that no file has.
+Older releases stored a mapping in place of the messages; such an upload is still read with it.
 """
 
 import hashlib
@@ -21,7 +17,7 @@ _MARK: Final = b"\0yakujo sheet\n"
 
 
 class SheetTrade(BaseModel):
-    """messages: a canonical submission as JSON. in_percent: the file had its price in percent of the face."""
+    """One trade of an upload. messages: canonical JSON. in_percent: its price was in percent of face."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -30,7 +26,7 @@ class SheetTrade(BaseModel):
 
 
 class SheetHead(BaseModel):
-    """name: of the file. told: the answers to its questions. mapping: only from earlier releases."""
+    """Header of a stored upload: file name, the user's answers (`told`), trades, or a legacy mapping."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -41,17 +37,17 @@ class SheetHead(BaseModel):
 
     @property
     def reading(self) -> str:
-        """What the mapping is called: another one has another name."""
+        """A name for the upload's mapping, derived from a digest of this header."""
         return f"sheet {hashlib.sha256(self.model_dump_json(exclude={'trades'}).encode()).hexdigest()}"
 
 
 def packed(head: SheetHead, file: bytes) -> bytes:
-    """What is sent."""
+    """Join an upload's header and file into the bytes that are submitted."""
     return _MARK + head.model_dump_json().encode() + b"\n" + file
 
 
 def opened(raw: bytes) -> tuple[SheetHead | None, bytes]:
-    """A list and how it is read; None where `raw` is something else."""
+    """Split a stored upload into header and file; return (None, raw) if `raw` is not an upload."""
     if not raw.startswith(_MARK):
         return None, raw
     head, _, file = raw.removeprefix(_MARK).partition(b"\n")
@@ -77,7 +73,7 @@ def source_of_list(raw: bytes) -> str:
 
 
 class SheetReading:
-    """A mapping with the codec for its files. Raises ValueError or YakujoError where it cannot be used."""
+    """A legacy upload's mapping with its codec. Raises ValueError or YakujoError if it is unusable."""
 
     def __init__(self, mapping: Mapping[str, Any]) -> None:
         self.mapping = MappingFile.model_validate(mapping)

@@ -1,4 +1,4 @@
-"""For whom a node writes, as its other processes are told."""
+"""The set of clients that a node serves, in a form that can be sent to its worker processes."""
 
 from typing import NamedTuple
 
@@ -9,25 +9,25 @@ from node.setup.settings import ClientSettings
 
 
 class Served(NamedTuple):
-    """The clients of a node. removed: those that still get answers to what they have sent."""
+    """The clients of a node. removed: former clients that still get answers to their messages."""
 
     clients: tuple[Client, ...]
     removed: tuple[Client, ...]
 
     @property
     def settings(self) -> "ServedSettings":
-        """From which another process makes the same clients."""
+        """The settings from which a worker process can build the same clients."""
         return ServedSettings(*(tuple(client.settings for client in clients) for clients in self))
 
 
 class ServedSettings(NamedTuple):
-    """The same as settings."""
+    """The settings of a node's current and removed clients, for sending to worker processes."""
 
     clients: tuple[ClientSettings, ...]
     removed: tuple[ClientSettings, ...]
 
     def made(self, network: Network, provider_bic: str | None) -> tuple[dict[str, Client], dict[str, Client]]:
-        """The clients and those that were removed, by name, with the mappings as their files are now."""
+        """Build the current and the removed clients, by name, reloading their mapping files."""
         forget_mappings()
         clients, removed = (
             {one.name: client_of(one, network, provider_bic) for one in settings} for settings in self

@@ -1,8 +1,4 @@
-"""The files that clients are served by, and whether a running node knows them as they are.
-
-contents(settings)      what is in each, as a digest
-known_settings(folder)  what the node that runs there has read
-"""
+"""Track the configuration files of clients, and whether a running node has loaded their current contents."""
 
 import hashlib
 import os
@@ -21,10 +17,10 @@ KNOWN_FILE = "settings.json"
 
 
 class KnownSettings(BaseModel):
-    """What a running node has read.
+    """Record of the configuration files that a running node has loaded.
 
-    pid: its process: another one has not read this. files: the digest of each, by path. needs_restart: what
-    has changed, but counts only when the node is started again, in sentences.
+    pid: the process that loaded them. files: the digest of each, by path. needs_restart: sentences about
+    changes that take effect only after a restart.
     """
 
     model_config = ConfigDict(frozen=True, extra="ignore")
@@ -34,12 +30,12 @@ class KnownSettings(BaseModel):
     needs_restart: tuple[str, ...] = ()
 
     def write(self, folder: Path) -> None:
-        """Leave it in the node's data folder."""
+        """Write this record to the node's data folder."""
         write_private(folder / KNOWN_FILE, self.model_dump_json().encode())
 
 
 def known_settings(folder: Path) -> KnownSettings | None:
-    """What the node that runs on a data folder has read; None where it has not said so."""
+    """Read a data folder's record of loaded configuration files; None if missing or invalid."""
     try:
         return KnownSettings.model_validate_json((folder / KNOWN_FILE).read_bytes())
     except (OSError, ValidationError):
@@ -47,7 +43,7 @@ def known_settings(folder: Path) -> KnownSettings | None:
 
 
 def contents(settings: NodeSettings) -> dict[str, str]:
-    """The digest of each file that clients and people are served by; none for settings from no files."""
+    """Return by path the digest of each client and user configuration file; empty without files."""
     if settings.file is None:
         return {}
     folders = {mappings_folder(client) for client in settings.clients}
@@ -57,7 +53,7 @@ def contents(settings: NodeSettings) -> dict[str, str]:
 
 
 def digests(files: Iterable[Path]) -> dict[str, str]:
-    """By path, the same through whichever link its folder is named; empty where a file cannot be read."""
+    """Return each file's digest by path, with folder symlinks resolved; empty for an unreadable file."""
     return {str(file.parent.resolve() / file.name): _digest(file) for file in files}
 
 
@@ -69,18 +65,18 @@ def _digest(file: Path) -> str:
 
 
 def named_files(settings: NodeSettings) -> Iterator[Path]:
-    """Certificates, passwords, dictionaries and the like, of clients and of what serves them."""
+    """Yield the certificates, password files and dictionaries that client and server settings name."""
     for part in (*settings.clients, settings.api, settings.page, settings.metrics):
         yield from files_named_in(part)
 
 
 def files_named_in(part: object) -> Iterator[Path]:
-    """The files that some settings name, at any depth."""
+    """Yield the existing files that a settings model names at any depth, except credentials."""
     return (path for path in paths_named_in(part) if not is_credential(path) and path.is_file())
 
 
 def paths_named_in(part: object) -> Iterator[Path]:
-    """All files and folders that some settings name, there or not."""
+    """Yield every path that a settings model names at any depth, whether or not it exists."""
     if isinstance(part, BaseModel):
         for name in type(part).model_fields:
             yield from paths_named_in(getattr(part, name))

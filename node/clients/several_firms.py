@@ -1,4 +1,4 @@
-"""A message that names two firms where a trade has one: it would go to the first alone."""
+"""Reject a message that names two counterparty firms, since it would reach only the first."""
 
 from collections.abc import Iterator
 
@@ -13,7 +13,7 @@ _OF_ONE_GROUP = 4  # characters at the start of a BIC
 
 
 def several_firms(document: Tree, directory: Directory) -> Iterator[Problem]:
-    """What is wrong where the other side is two firms."""
+    """Yield a problem if a document's counterparty codes belong to two different firms."""
     codes = document.get(FIRMS, ())
     if len(codes) <= 1:
         return

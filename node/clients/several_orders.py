@@ -1,7 +1,7 @@
-"""All orders that one block trade fills, where a message has room for several (FIX 73).
+"""Link a block trade to all the orders that it fills, if its message can list several (FIX 73).
 
-Each side lists them in an order of its own, or only those that it knows. Any of them that both name joins the
-two sides.
+Each party lists them in its own sequence, or only those that it knows. Any order that both name pairs the two
+sides.
 """
 
 from collections.abc import Iterable, Iterator
@@ -18,7 +18,7 @@ _REFERENCE: TypeAdapter[str] = TypeAdapter(Reference)
 
 
 def add_orders(document: Tree) -> None:
-    """Name all orders in a document; of very many the same ones, however they are listed."""
+    """Add a link for each order in a document; of too many, the first 14 in sorted order."""
     said = list(dict.fromkeys(_references(document.pop(ORDERS, None) or ())))
     links = document.get("links", [])
     if all(any(link.get("value") == value for link in links) for value in said):

@@ -1,6 +1,6 @@
-"""The staff of an institution, as a client of its own: what they say on the page goes the way of any message.
+"""An institution's staff as a virtual client, so that their actions on the page are processed as messages.
 
-Nobody connects as it, and nothing is sent to it: answers to what it has said go to the institution's clients.
+Nobody connects as this client and nothing is sent to it: its answers go to the institution's clients.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -32,17 +32,17 @@ _STAFF = "staff of "  # no client's file can have a name with spaces
 
 
 def staff_name(institution: str) -> str:
-    """The name under which the store has what the staff of an institution has said."""
+    """Return the client name under which messages from an institution's staff are stored."""
     return f"{_STAFF}{institution}"
 
 
 def written(messages: tuple[Message, ...]) -> bytes:
-    """What staff says, as it arrives."""
+    """Encode messages from staff as the canonical bytes that the node receives."""
     return canonical_bytes(Submitted(messages=messages))
 
 
 class StaffClient(CanonicalClient):
-    """Sends canonical messages and gets no answers. An earlier release's upload brings its own mapping."""
+    """The virtual client for an institution's staff: sends canonical messages and gets no answers."""
 
     @override
     def _load(self, provider_bic: str | None) -> None:
@@ -51,7 +51,7 @@ class StaffClient(CanonicalClient):
 
     @override
     def decode(self, raw: bytes) -> tuple[Decoded, ...]:
-        """The messages in `raw`, each of which names the mapping that it came with."""
+        """Decode canonical messages or an upload; a legacy upload uses the mapping stored with it."""
         head, file = opened(raw)
         if head is None:
             return super().decode(raw)
@@ -73,17 +73,17 @@ class StaffClient(CanonicalClient):
 
     @override
     def mapping_name(self, native: str) -> str | None:
-        """The mapping that came with a message; None where its type is not known."""
+        """Return the name of the mapping for a message type; None if the type is unknown."""
         return native if native in self._sheets else super().mapping_name(native)
 
     @override
     def mapping(self, name: str) -> MappingFile:
-        """One that came with a list lately."""
+        """Return the cached mapping of a recent legacy upload."""
         return self._sheets[name]
 
     @override
     def restates(self, name: str) -> bool:
-        """A list says again what stands in it, whether that is new or not."""
+        """Return whether the mapping is a legacy upload's, which may repeat earlier trades."""
         return name in self._sheets
 
     @override
@@ -95,7 +95,7 @@ class StaffClient(CanonicalClient):
         complete: Complete = LEFT,
         head: Decoded | None = None,
     ) -> Read:
-        """What it says."""
+        """Parse a canonical submission, or the rows of a legacy upload."""
         if name not in self._sheets:
             return super().read(name, parts, given, complete, head)
         return read(self._sheets[name], parts, given, of_rows(complete, given[RAW]))
@@ -104,19 +104,19 @@ class StaffClient(CanonicalClient):
     def located(
         self, name: str, parts: Sequence[Decoded], given: Mapping[str, str], problems: Sequence[Problem]
     ) -> tuple[Problem, ...]:
-        """Problems that were found after reading, at the columns of a list."""
+        """Return the problems, each pointing at a JSON field or a column of the upload."""
         if name not in self._sheets:
             return super().located(name, parts, given, problems)
         return located(self._sheets[name], parts, given, problems)
 
     @override
     def answer(self, name: str, answer: Answer, echo: Mapping[str, str]) -> list[bytes]:
-        """Nothing: the page shows what has become of it."""
+        """Return no bytes: staff see the outcome on the page."""
         return []
 
 
 class WithStaff(Mapping[str, Client]):
-    """A node's clients, and the staff of each institution that its SP speaks for, as `network` is now."""
+    """A node's clients by name, plus a staff client for each institution that its provider acts for."""
 
     def __init__(self, clients: Mapping[str, Client], network: Callable[[], Network], sp: str) -> None:
         self._clients = clients
@@ -146,7 +146,7 @@ class WithStaff(Mapping[str, Client]):
 
 
 def staff_client(institution: str, network: Network) -> StaffClient:
-    """The staff of an institution."""
+    """Build the virtual client for an institution's staff."""
     settings = ClientSettings.model_validate(
         {"name": "staff", "institution": institution, "format": CANONICAL, "link": HttpLinkSettings()}
     )

@@ -1,4 +1,4 @@
-"""What the message of an act on a trade is called where it arrives: by that it is known and told in words."""
+"""Encode a user's action on a trade in its message's origin, to recognize and describe it later."""
 
 from typing import Final
 
@@ -19,12 +19,12 @@ _DONE: Final = {
 def origin_of(  # noqa: PLR0917 - what an act is known by
     trade: str, position: int, offer: str, time: int, asked: str, act: str, person: str
 ) -> str:
-    """The origin. time: how often it was refused before. asked: tells whether it is asked for again."""
+    """Build the origin string of a user action. time: earlier rejections. asked: identifies repeats."""
     return ":".join((_PAGE, trade, str(position), offer, str(time), asked, act, person))
 
 
 def in_words(origin: str) -> str | None:
-    """Who has done what; None where that was no act on a trade."""
+    """Describe who did what, from a message's origin; None if it was not a user action on a trade."""
     parts = origin.split(":", _PARTS - 1)
     if len(parts) != _PARTS or parts[0] != _PAGE or parts[-2] not in _DONE:
         return None

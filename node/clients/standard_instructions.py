@@ -1,6 +1,6 @@
-"""Reads what an MT541, MT543, sese.023 or sese.020 says, by the standards' own field names.
+"""Read an MT541, MT543, sese.023 or sese.020 by the standards' own field names.
 
-No mapping takes part in this, so that node.clients.read_back catches a mapping that is wrong.
+No mapping is involved, so that node.clients.read_back catches a wrong mapping.
 """
 
 from collections.abc import Callable, Mapping

@@ -1,10 +1,10 @@
-"""What a trust bank says: whether it affirms what its institution and the broker agree on, and nothing else.
+"""Restrict a trust bank to affirming, or not, the trades that its institution and the broker agree on.
 
-It has a client's file of its own, that of a third party with [reads]. It answers in the words of its format
-as an asset manager would, and the file tells the two apart: nobody else can speak for it.
+A trust bank is a third-party client with [reads]. It responds in its format as an asset manager would; its
+settings tell the two apart, so nobody else can act for it.
 
-Several trust banks number their messages without asking one another. On the ledger each reference has a mark
-of whose it is, which the trust bank itself never sees.
+Trust banks number their messages independently, so on the ledger each reference gets a suffix for its owner,
+which the trust bank never sees.
 """
 
 import hashlib
@@ -38,7 +38,10 @@ _UNKNOWN = "this network's matching version knows no affirmation by a trust bank
 def in_own_role(
     client: Client, messages: Sequence[Message], *, is_known: bool
 ) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
-    """What a client says, in the words of who it is. is_known: every node knows those of a trust bank."""
+    """Convert a trust bank's affirmations to their own kind, and reject messages outside a role.
+
+    is_known: every node supports trust bank affirmations.
+    """
     if not client.settings.drop_copy:
         foreign = any(isinstance(message, TrustBankAffirmation) for message in messages)
         return tuple(messages), ((_problem(Rule.NOT_ALLOWED, _ITS_OWN),) if foreign else ())
@@ -50,9 +53,9 @@ def in_own_role(
 
 
 def funds_not_held(connection: sqlite3.Connection, client: Client, submission: Submission) -> Problem | None:
-    """What is wrong where a trust bank speaks for funds that it does not hold; None where nothing is.
+    """Return a problem if a trust bank affirms funds that it does not hold, otherwise None.
 
-    Whether there is a message about funds of others it does not learn.
+    The problem does not reveal whether a message about others' funds exists.
     """
     hears = rights_of(client).hears
     if hears is None or not hears.funds:
@@ -78,7 +81,7 @@ def _accounts_meant(connection: sqlite3.Connection, message: Affirmation) -> Ite
 
 
 def with_own_references(answer: Answer) -> Answer:
-    """An answer with the references that trust banks gave."""
+    """Return an answer with the ledger's suffix removed from trust banks' references."""
     if all(source.kind is not Kind.TRUST_BANK_AFFIRMATION for source in answer.to):
         return answer
     to = tuple(s.model_copy(update={"reference": without_mark(s.reference)}) for s in answer.to)
@@ -86,7 +89,7 @@ def with_own_references(answer: Answer) -> Answer:
 
 
 def without_mark(reference: str) -> str:
-    """What a trust bank called its message, by what that is called on the ledger."""
+    """Return a trust bank's own reference, given the suffixed one on the ledger."""
     return _MARK.sub("", reference)
 
 

@@ -1,9 +1,9 @@
-"""The command line: one module per command, put together here.
+"""The command line, assembled here from one module per command.
 
-Only the module of the command that was typed is imported: the others cost a second.
+Only the module of the typed command is imported, because importing all takes a second.
 
-Exit codes, the same for all: 0 done, 1 done and something found that a person should look at, 2 not done: a
-wrong argument, setting or file, told in one sentence on standard error. `yakujo run` has two more.
+Exit codes for all commands: 0 done, 1 done with findings that need attention, 2 not done because of a bad
+argument, setting or file, explained in one sentence on standard error. `yakujo run` has two more.
 """
 
 import sys
@@ -31,7 +31,7 @@ TOGETHER = {
     "revoke": "delegate",
     "replace-identity": "identity",
 }
-"""The modules of the commands that have none of their own name."""
+"""The module of each command that has no module of its own name."""
 
 
 PURPOSE = "Trade confirmation between brokers and institutional investors over a shared, encrypted ledger."
@@ -44,7 +44,7 @@ def _tell(wanted: bool) -> None:  # noqa: FBT001 - the form of a callback
 
 
 def put_together(names: Sequence[str] = COMMANDS) -> typer.Typer:
-    """The command line with some of its commands. Of the others it knows the names."""
+    """Build the command line, importing only the named commands; the others are placeholders."""
     commands = typer.Typer(
         name="yakujo",
         cls=FirstScreen,
@@ -67,7 +67,7 @@ def put_together(names: Sequence[str] = COMMANDS) -> typer.Typer:
 
 
 def _unread() -> None:
-    """Stand for a command that was not typed: a mistyped name is told with those that are like it."""
+    """Stand in for a command that is not loaded, so that a mistyped name still gets suggestions."""
     raise AssertionError
 
 
@@ -77,17 +77,17 @@ def _first(
         bool, typer.Option("--version", help="Print the release, and end.", callback=_tell, is_eager=True)
     ] = False,
 ) -> None:
-    """What stands before every command."""
+    """Declare the options that precede any command."""
 
 
 def command_of(name: str) -> Any:
-    """What runs when `name` is typed: a function, or the group of the commands that follow it."""
+    """Import the command `name`, and return its function or its group of subcommands."""
     module = import_module(f"node.commands.{TOGETHER.get(name, name)}")
     return getattr(module, name.replace("-", "_"))
 
 
 def _list_whole_sentences(group: typer.Typer) -> None:
-    """Have a group's list say all of what each command does first; what is not given it cuts to one line."""
+    """Make a group's help list each command's full first sentence, which Typer would truncate."""
     for command in group.registered_commands:
         command.short_help = _first_sentence(getdoc(command.callback))
 
@@ -98,7 +98,7 @@ def _first_sentence(text: str | None) -> str:
 
 
 def typed_in(arguments: Sequence[str]) -> typer.Typer:
-    """As much of the command line as `arguments` need."""
+    """Build the command line with only the command that `arguments` name."""
     return put_together([word for word in arguments if not word.startswith("-")][:1])
 
 

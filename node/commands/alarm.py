@@ -1,4 +1,4 @@
-"""`yakujo alarm`: whether people hear of alarms."""
+"""`yakujo alarm`: test the delivery of alarms by webhook and mail."""
 
 import asyncio
 from datetime import UTC, datetime
@@ -23,7 +23,7 @@ alarm = typer.Typer(
 
 
 class Tried(PrintedModel):
-    """What became of a test notice. by: webhook or mail. answer: the receiver's, or why there is none."""
+    """The result of sending a test alarm. by: webhook or mail. answer: the response, or the error."""
 
     by: str
     taken: bool

@@ -1,4 +1,4 @@
-"""`yakujo assemble`."""
+"""`yakujo assemble`: build the network file from a plan and the founders' cards."""
 
 from pathlib import Path
 from typing import Annotated

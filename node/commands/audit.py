@@ -1,4 +1,4 @@
-"""`yakujo audit`."""
+"""`yakujo audit`: replay an archive and verify every result."""
 
 import asyncio
 import logging
@@ -84,7 +84,7 @@ def audit(
 
 
 def _network(folder: Path, settings: NodeSettings | None) -> Network:
-    """Of a node, or of a folder that is none and has a network file."""
+    """Load the network from a node's settings, or from the network file in a plain folder."""
     if settings is not None:
         return load_network(settings.network_file)
     if not (folder / NETWORK_FILE).exists():

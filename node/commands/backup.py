@@ -1,4 +1,4 @@
-"""`yakujo backup`: a node's settings, keys and store, encrypted and only as large as what is new."""
+"""`yakujo backup`: take, list and restore encrypted incremental backups of settings, keys and store."""
 
 import asyncio
 import logging
@@ -57,7 +57,7 @@ ReaderKey = Annotated[
 
 
 class Listed(PrintedModel):
-    """A backup. sequence: of the ledger's last block in it."""
+    """One row of `backup list`. sequence: that of the last ledger block in the backup."""
 
     backup: str
     at: datetime
@@ -67,7 +67,10 @@ class Listed(PrintedModel):
 
 
 class Restored(PrintedModel):
-    """What was brought back, what has changed in its settings, and what the audit of its ledger has found."""
+    """The result of `backup restore`.
+
+    findings: from the ledger audit. changed: settings that were adjusted.
+    """
 
     backup: str
     folder: str
@@ -155,10 +158,10 @@ def restore(
     passphrase_file: PassphraseFile = None,
     as_json: AsJson = False,
 ) -> None:
-    """Bring a node back into a new folder, and check its ledger before anybody uses it.
+    """Restore a node into a new folder, and check its ledger before anybody uses it.
 
-    The check repeats the tree over all entries and compares it with what the members have signed. Exit code
-    1: something is wrong with the ledger; take another backup.
+    The check recomputes the tree over all entries and compares it with what the members have signed. Exit
+    code 1: something is wrong with the ledger; use another backup.
     """
     vault = _opened(target, key, passphrase_file)
     with block_bar(shown=sys.stderr.isatty(), what="files") as progress:
@@ -182,7 +185,7 @@ def restore(
 
 
 def _audited(folder: Path) -> AuditReport:
-    """What the audit of a node's ledger finds, which was just brought back. Raises StoreError."""
+    """Audit the ledger of a node that was just restored. Raises StoreError."""
     store, network = folder / "data" / STORE_FILE, load_network(folder / NETWORK_FILE)
     with closing(connect(store)) as connection:
         name_old_days(connection, settings_in(folder))
@@ -194,7 +197,7 @@ def _audited(folder: Path) -> AuditReport:
 
 
 def _next_steps(folder: Path) -> tuple[str, ...]:
-    """What brings the node up to date: a member that is alone has nobody to get the ledger from."""
+    """Return the steps that bring the node up to date; a sole member has nobody to fetch from."""
     with closing(read_store(folder / "data" / STORE_FILE)) as connection:
         members = stored_register(connection, load_network(folder / NETWORK_FILE)).now.members
     if len(members) > 1:
@@ -219,7 +222,7 @@ def _print(restored: Restored, steps: tuple[str, ...]) -> None:
 
 
 def _clock_of(vault: Vault, made: Backup) -> MarketClock:
-    """The market's, as the network file in a backup names it; UTC where that lay outside its folder."""
+    """Return the market clock from the backup's network file; UTC if the backup lacks that file."""
     pieces = next((file.pieces for file in made.files if file.path == NETWORK_FILE), ())
     network = toml_of(b"".join(map(vault.get, pieces)))
     return MarketClock(network.get("time_zone", "UTC"))

@@ -1,4 +1,4 @@
-"""`yakujo bench`."""
+"""`yakujo bench`: measure the performance of a node or of one component."""
 
 import sys
 from collections.abc import Callable, Mapping
@@ -19,7 +19,7 @@ SOAK_TABLE = Path("yakujo-soak.csv")
 
 
 class Subject(StrEnum):
-    """What is measured."""
+    """The component that `yakujo bench` measures."""
 
     NODE = "node"
     LEDGER = "ledger"
@@ -236,7 +236,7 @@ _TAKEN_BY: Final[dict[str, tuple[set[Subject], str]]] = {
     "trades": ({Subject.SOAK}, "a soak"),
     "table": ({Subject.SOAK}, "a soak"),
 }
-"""Which subjects take an option, and how that is said."""
+"""For each option, the subjects that accept it and their description in the error message."""
 
 
 def _check(subject: Subject, given: Mapping[str, Any]) -> None:

@@ -1,4 +1,4 @@
-"""`yakujo calendar`: the business days of a market, as master data."""
+"""`yakujo calendar`: draft a market's business days as master data."""
 
 from pathlib import Path
 from typing import Annotated

@@ -1,4 +1,4 @@
-"""`yakujo cancelled`."""
+"""`yakujo cancelled`: record a cancellation that a custodian confirmed outside Yakujo."""
 
 from typing import Annotated
 
@@ -31,9 +31,9 @@ def cancelled(
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
 ) -> None:
-    """Say that a custodian has cancelled an instruction, if it does not answer the cancellation itself.
+    """Record that a custodian has cancelled an instruction, if it does not answer the cancellation itself.
 
-    The institution's other SPs learn it, too. The instruction that takes its place then goes out.
+    The institution's other SPs are informed too. The replacement instruction is then sent.
     """
     settings = settings_in(folder)
     with reading(settings) as view:

@@ -1,4 +1,4 @@
-"""`yakujo check`."""
+"""`yakujo check`: validate a node's settings and environment before it starts."""
 
 import asyncio
 from collections.abc import Iterator
@@ -41,7 +41,7 @@ def check(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
 
 
 def _on_reload(folder: Path) -> Iterator[Check]:
-    """What the running node would take over, in its own words; nothing where none runs that can tell."""
+    """Ask the running node what a reload would change; yield nothing if no node can answer."""
     try:
         settings = load_without_clients(folder / NODE_FILE)
         if known_settings(settings.data_folder) is None:

@@ -140,7 +140,7 @@ def _next_number(register: Register, identity: Identity) -> int:
 
 
 def show(found: Decisions, console: Console) -> None:
-    """Print it for people."""
+    """Print the proposals, matching versions, quorums, deadlines and markets as text."""
     names, rows = ("id", "what", "said by", "state", "holds from"), []
     for one in found.decisions:
         said = ", ".join(f"{word.by} at {word.position}" for word in one.said) or "-"

@@ -100,7 +100,7 @@ def _sign(path: Path, name: str, identity: Identity, until: date | None) -> None
 
 
 def _tell_keys(path: Path, identity: Identity) -> None:
-    """What to compare before it is handed on."""
+    """Print the fingerprints to compare before the file is passed on."""
     card = load_card(path)
     keys = card.fingerprint_of(identity.lei)
     screen().print(f"The keys of {card.member.sp} for {identity.lei}: {keys}")

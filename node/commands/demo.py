@@ -1,4 +1,4 @@
-"""`yakujo demo`."""
+"""`yakujo demo`: run a sample trading day with three nodes on this machine."""
 
 from collections.abc import Sequence
 from pathlib import Path

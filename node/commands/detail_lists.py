@@ -1,4 +1,4 @@
-"""Standing details that a file proposes, for `yakujo propose details`."""
+"""Import standing settlement instructions (SSIs) from a file, for `yakujo propose details`."""
 
 from pathlib import Path
 
@@ -18,7 +18,7 @@ from node.setup.settings import NodeSettings
 def propose_details(
     settings: NodeSettings, file: Path, institution: str, person: str, wait_seconds: float
 ) -> tuple[int, bool]:
-    """Propose what a CSV file or workbook has; how many details, and whether the ledger has them.
+    """Propose the SSIs in a CSV file or workbook; return their count and whether they are on the ledger.
 
     Raises SetupError, SubmissionError.
     """

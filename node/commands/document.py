@@ -1,4 +1,4 @@
-"""`yakujo document`."""
+"""`yakujo document`: show the document behind an agreement between two institutions."""
 
 import sys
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""`yakujo downgrade`."""
+"""`yakujo downgrade`: convert the store for an earlier release."""
 
 from node.commands.options import HERE, Folder, own_settings_in, screen
 from node.recovery.downgrade import downgrade as downgraded

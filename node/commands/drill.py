@@ -1,4 +1,4 @@
-"""`yakujo drill`."""
+"""`yakujo drill`: inject faults locally and check that the guarantees hold."""
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -86,7 +86,7 @@ def drill(
 
 
 def _end(reports: "Sequence[DrillReport]") -> NoReturn:
-    """Exit as the promises were held."""
+    """Exit with a code that says whether all guarantees held."""
     played = [report for report in reports if report.skipped is None]
     if not played:
         raise SetupError(f"not run: {reports[-1].skipped}")

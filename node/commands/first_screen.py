@@ -1,6 +1,6 @@
-"""All that can be typed after `yakujo`, in the order in which people need it, as `yakujo --help` lists it.
+"""The list of commands in `yakujo --help`, grouped in the order in which users need them.
 
-No command is imported for this: that takes seconds.
+The list imports no command, because that takes seconds.
 """
 
 import re
@@ -83,7 +83,7 @@ LISTED = {
         "bench": "Measure a node from raw message to native result",
     },
 }
-"""Headings, with the commands below each. At 80 columns every command has one line."""
+"""The help's headings with their commands. Each command fits one line of 80 columns."""
 
 COMMANDS = tuple(name for group in LISTED.values() for name in group)
 
@@ -93,7 +93,7 @@ _FORMS = re.compile(r"does not match the formats (.+)\.$")
 
 
 def _in_words(fault: str) -> str:
-    """What is wrong with something typed, without the words of a programmer."""
+    """Reword an argument error without programmer's jargon."""
     told = fault.removeprefix("Value error, ")
     if forms := _FORMS.search(told):
         examples = re.findall(r"'([^']+)'", _EXAMPLE.strftime(forms[1]))
@@ -103,7 +103,7 @@ def _in_words(fault: str) -> str:
 
 
 class FirstScreen(TyperGroup):
-    """What `yakujo` alone prints, and what is told of a mistake in what was typed."""
+    """The top-level command group, which lists commands under headings and rewords argument errors."""
 
     @override
     def invoke(self, ctx: Any) -> Any:
@@ -115,7 +115,7 @@ class FirstScreen(TyperGroup):
             raise
 
     def format_commands(self, ctx: Any, formatter: Any) -> None:  # noqa: ARG002 - typer gives it
-        """List them under their headings."""
+        """List the commands under their headings."""
         width = max(map(len, COMMANDS))
         for heading, group in LISTED.items():
             with formatter.section(heading):

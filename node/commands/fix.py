@@ -1,4 +1,4 @@
-"""`yakujo fix`: clients that speak FIX."""
+"""`yakujo fix`: operate FIX sessions, show their messages and onboard FIX clients."""
 
 import sys
 from datetime import datetime
@@ -178,7 +178,7 @@ def learn(
 
 
 def _print(message: LoggedMessage, client: str, clock: MarketClock, *, raw: bool) -> None:
-    """One message: a line alone, or a head and a line for each field."""
+    """Print one message: raw on one line, or as a heading and one line per field."""
     console = screen()
     told = ", waits for the client" if message.waits else clock.ready(message.queued, message.time)
     if raw:

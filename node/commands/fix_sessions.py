@@ -1,4 +1,4 @@
-"""`yakujo fix reset`, `resend`, `log-off`, `log-on` and `test`: what an operator does with a FIX session."""
+"""`yakujo fix reset`, `resend`, `log-off`, `log-on` and `test`: operator commands for a FIX session."""
 
 from collections.abc import Callable
 from typing import Annotated

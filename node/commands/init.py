@@ -1,4 +1,4 @@
-"""`yakujo init`."""
+"""`yakujo init`: create a node's folder, for a trial or for a network member."""
 
 from pathlib import Path
 from typing import Annotated

@@ -1,4 +1,4 @@
-"""`yakujo instructing`."""
+"""`yakujo instructing`: stop or resume an institution's settlement instructions to custodians."""
 
 from typing import Annotated
 

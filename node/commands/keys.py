@@ -1,4 +1,4 @@
-"""`yakujo keys`: the keys of a node, and who can read what with them."""
+"""`yakujo keys`: manage a node's keys and grant read access to messages."""
 
 from collections.abc import Sequence
 from datetime import date, datetime
@@ -194,7 +194,7 @@ def _submit(
     *,
     count: int | None = None,
 ) -> None:
-    """Queue entries, and say whether they are on the ledger. count: what is told, all if not given."""
+    """Queue entries and print whether they are on the ledger. count: the number to print, default all."""
     if not entries:
         screen().print(f"{what}: none")
         return

@@ -1,4 +1,4 @@
-"""Of `yakujo keys`: what concerns this node's own keys, and those of readers."""
+"""The `yakujo keys` subcommands for this node's own keys and for readers' keys."""
 
 from pathlib import Path
 from typing import Annotated
@@ -164,7 +164,7 @@ def _token_of(settings: NodeSettings) -> TokenPlace:
 
 
 def _promote(settings: NodeSettings) -> None:
-    """Put the next key into the place of the old one, where the members know it by now."""
+    """Replace the old signing key with the next one, if the members have accepted it."""
     wrapping = protection(settings)
     following = next_key(settings.keys_folder, wrapping)
     if following is None:

@@ -1,4 +1,4 @@
-"""What a recorded log taught, on the screen."""
+"""Print the result of `yakujo fix learn`."""
 
 from rich.console import Console
 from rich.table import Table
@@ -11,7 +11,7 @@ _LINES_SHOWN_MAX = 5
 
 
 def print_learned(console: Console, found: Learned, *, is_written: bool) -> None:
-    """Print the lessons, what would be rejected, and the files. is_written: the client's file is."""
+    """Print the conventions, rejections and drafts. is_written: the client's file was saved, so omit it."""
     only = f", of which the first {found.read} were read" if found.read < found.sent else ""
     console.print(
         f"{found.messages} messages, {found.sent} of them business messages of {found.client}{only}"

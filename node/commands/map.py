@@ -1,4 +1,4 @@
-"""`yakujo map`: to write mappings for clients' files, without a node."""
+"""`yakujo map`: draft, try, check and test mappings without a node."""
 
 from pathlib import Path
 from typing import Annotated
@@ -137,9 +137,9 @@ def try_(
     ] = 10,
     as_json: AsJson = False,
 ) -> None:
-    """Show what a mapping makes of a file: each field of the client beside its canonical field.
+    """Show how a mapping reads a file: each field of the client beside its canonical field.
 
-    Without --mapping and --client the shipped mappings are used that fit the file. Parties, securities and
+    Without --mapping and --client, the shipped mappings that fit the file are used. Parties, securities and
     funds are not looked up. Exit code 1: the node would reject some of the messages.
     """
     if mapping and client:

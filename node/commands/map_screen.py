@@ -1,4 +1,4 @@
-"""What the tools for mappings found, on the screen."""
+"""Print the results of the `yakujo map` commands."""
 
 import re
 from collections.abc import Sequence
@@ -16,7 +16,7 @@ from node.mappings.trial import TriedFile, TriedMessage
 
 
 def print_tried(console: Console, found: TriedFile, shown_max: int) -> None:
-    """Print the messages, those that would be rejected first."""
+    """Print up to `shown_max` messages from `map try`, rejected ones first."""
     console.print(f"read with {', '.join(found.mappings)}")
     messages = sorted(found.messages, key=lambda message: not message.rejected)[:shown_max]
     for message in messages:
@@ -57,7 +57,7 @@ def _fields(message: TriedMessage) -> Table:
 
 
 def print_faults(console: Console, found: Sequence[Fault]) -> None:
-    """Print mistakes, a line each, as editors and compilers do."""
+    """Print mapping errors one per line, in the style of a compiler."""
     for fault in found:
         where = f"{fault.file}:{fault.line}" if fault.line else fault.file
         rule = f"{fault.rule}: " if fault.rule and not fault.is_open else ""
@@ -74,7 +74,7 @@ def print_faults(console: Console, found: Sequence[Fault]) -> None:
 def print_started(
     console: Console, found: Started, files: Sequence[Path], faults: Sequence[Fault], sample: Path
 ) -> None:
-    """Print what was written, what is left to do, and how to go on."""
+    """Print the files that `map new` wrote, what remains to do, and the next command."""
     if found.fitting:
         console.print(f"A shipped mapping reads this sample as it is: {', '.join(found.fitting)}")
     console.print(f"written: {', '.join(map(str, files))}", soft_wrap=True)
@@ -94,7 +94,7 @@ def print_started(
 
 
 def print_examples(console: Console, found: Sequence[MappingExample]) -> None:
-    """Print each example, and what came out otherwise."""
+    """Print the result of each mapping example, with its deviations."""
     for example in found:
         state = "accepted" if example.accepted else "differs" if example.changes else "as expected"
         console.print(f"{example.name}: {state}", style="red" if state == "differs" else None)
@@ -103,7 +103,7 @@ def print_examples(console: Console, found: Sequence[MappingExample]) -> None:
 
 
 def print_difference(console: Console, found: MappingDifference) -> None:
-    """Print the rules that differ, then each file."""
+    """Print the result of `map diff`: the changed rules, then each changed file."""
     if found.rules:
         console.print(_changes(found.rules, "old", "new"))
     for file in found.files:

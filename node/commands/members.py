@@ -1,4 +1,4 @@
-"""`yakujo members`."""
+"""`yakujo members`: list members, delegations, open votes and governance history."""
 
 from rich.console import Console
 
@@ -23,7 +23,7 @@ def members(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
 
 
 def show(found: Membership, console: Console) -> None:
-    """Print it for people."""
+    """Print the members, institutions, open votes and governance history as tables."""
     console.print(f"{found.name}, {len(found.members)} members, {found.size} entries", soft_wrap=True)
     console.print(f"network id {found.network}")
     _print_table(
@@ -61,7 +61,7 @@ def show(found: Membership, console: Console) -> None:
 
 
 def _print_table(console: Console, names: tuple[str, ...], rows: list[tuple[str, ...]]) -> None:
-    """LEIs and fingerprints stand whole, also in a narrow window: people compare them."""
+    """Print a table that never breaks LEIs or fingerprints, because users compare them."""
     print_whole(console, names, rows, words=len(names), again=1)
 
 

@@ -1,4 +1,4 @@
-"""The arguments that several commands take, and how they print."""
+"""Arguments, settings loaders and output helpers that several commands share."""
 
 import json
 import os
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def _of_node(given: Path) -> Path:
-    """The folder, where somebody names its node.toml. Says whose it is where this user may not read it."""
+    """Return the node's folder, given it or its node.toml. Name its owner if it is unreadable."""
     folder = given.parent if given.name == NODE_FILE else given
     if folder.is_dir() and not os.access(folder, os.R_OK | os.X_OK):
         raise typer.BadParameter(_closed(folder))
@@ -29,7 +29,7 @@ def _of_node(given: Path) -> Path:
 
 
 def _closed(folder: Path) -> str:
-    """What to do about a folder that this user may not read: another one's, or one with a wrong mode."""
+    """Return advice for an unreadable folder: it has another owner, or a wrong mode."""
     if folder.stat().st_uid == os.geteuid():
         return f"{folder} is yours, but its mode does not let you read it: `chmod u+rwx {folder}`"
     owner = owner_of(folder)
@@ -98,14 +98,14 @@ PATIENCE = 30.0
 
 
 def settings_in(folder: Path) -> "NodeSettings":
-    """The settings of the node in `folder`. Raises SettingsError."""
+    """Load the settings of the node in `folder`. Raises SettingsError."""
     from node.setup.settings import load_settings  # noqa: PLC0415 - many commands read none, and it imports much
 
     return load_settings(folder / NODE_FILE)
 
 
 def own_settings_in(folder: Path) -> "NodeSettings":
-    """The same for who makes files that the node needs. Raises KeyFileExposedError for another user."""
+    """Load settings for a command that writes node files. Raises KeyFileExposedError for another user."""
     from node.keys.file_form import check_private  # noqa: PLC0415 - as above
 
     settings = settings_in(folder)
@@ -115,14 +115,14 @@ def own_settings_in(folder: Path) -> "NodeSettings":
 
 
 def readable_settings(folder: Path) -> "NodeSettings":
-    """The same for who only looks: a client whose file is wrong is left out, and `yakujo status` names it."""
+    """Load settings for a read-only command, skipping invalid client files; `yakujo status` names those."""
     from node.setup.settings import load_readable  # noqa: PLC0415 - as above
 
     return load_readable(folder / NODE_FILE)[0]
 
 
 def print_json(value: BaseModel | Sequence[BaseModel]) -> None:
-    """Print data, for programs."""
+    """Print a model, or a list of models, as JSON on standard output."""
     dumped: Any = TypeAdapter[Any](Any).dump_json(value, indent=2, exclude_none=False)
     text = dumped.decode() + "\n"
     try:
@@ -133,9 +133,9 @@ def print_json(value: BaseModel | Sequence[BaseModel]) -> None:
 
 
 def screen(*, markup: bool = False, stderr: bool = False) -> Console:
-    """Where tables go; a file gets room instead of broken lines. markup: never where text is from outside.
+    """Create the console for output; it is wide when redirected, so that lines are not wrapped.
 
-    stderr: for what is said beside the answer.
+    markup: never enable it for untrusted text. stderr: print to standard error.
     """
     width = None if (sys.stderr if stderr else sys.stdout).isatty() else FILE_COLUMNS
     return Console(markup=markup, highlight=False, emoji=False, width=width, stderr=stderr)

@@ -1,4 +1,4 @@
-"""`yakujo page`: the people who open a node's page."""
+"""`yakujo page`: manage the users of a node's web page."""
 
 import re
 import sys
@@ -43,7 +43,7 @@ page = typer.Typer(
 
 
 class Listed(PrintedModel):
-    """A person as `yakujo page people` lists one. is_known: whether the running node lets the person in."""
+    """One user in `yakujo page people`. is_known: the running node has loaded the user."""
 
     name: str
     full_name: str
@@ -128,7 +128,7 @@ def add(
 
 
 def _serves_page(folder: Path) -> bool:
-    """Whether the node's settings ask for the page; so too where they cannot be read: `reload` says why."""
+    """Return whether the settings enable the page; True if they are unreadable, as `reload` reports that."""
     try:
         return load_without_clients(folder / NODE_FILE).page is not None
     except SettingsError:
@@ -202,10 +202,10 @@ def acts(
     ],
     as_json: AsJson = False,
 ) -> None:
-    """Print what people of an institution have done and said about trades, by name, for an auditor.
+    """Export the actions and trade notes of an institution's users, by name, for an auditor.
 
-    It is a table as CSV that spreadsheets open: `yakujo page acts --from DAY --to DAY > acts.csv`. What was
-    done on a day that was destroyed is not in it.
+    The output is CSV that spreadsheets open: `yakujo page acts --from DAY --to DAY > acts.csv`. Days whose
+    keys were destroyed are not included.
     """
     settings = readable_settings(folder)
     with reading(settings) as view:
@@ -220,7 +220,7 @@ def acts(
 
 
 def table_of(found: Iterable[PersonAct]) -> bytes:
-    """What people have done, as a file that spreadsheets open as it is."""
+    """Format users' actions as a CSV file that spreadsheets open directly."""
     fields = list(PersonAct.model_fields)
     return whole(fields, [[_cell(getattr(one, name)) for name in fields] for one in found])
 

@@ -1,4 +1,4 @@
-"""A table with texts from outside, which can neither colour nor move what stands around them."""
+"""Print tables of untrusted text, which must not be able to colour or move other output."""
 
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -7,14 +7,14 @@ from rich.console import Console, JustifyMethod
 from rich.table import Table
 
 NOTHING = "nothing"
-"""Stands in a table where a value is missing, and that matters."""
+"""The cell text for a value whose absence matters."""
 _WIDE_SPACE = "\u3000"
 _TEXT_COLUMNS = 24  # a longer text may go on in the next line
 _GAP_COLUMNS = 2
 
 
 def plain_table(names: Sequence[str], rows: Iterable[Sequence[str]]) -> Table:
-    """A table without the columns that are empty."""
+    """Build a table with control characters escaped and empty columns omitted."""
     columns = zip(names, *rows, strict=True)
     shown = [column for column in columns if any(column[1:])]
     table = Table(box=None, pad_edge=False)
@@ -28,9 +28,9 @@ def plain_table(names: Sequence[str], rows: Iterable[Sequence[str]]) -> Table:
 def print_whole(
     console: Console, names: Sequence[str], rows: Sequence[Sequence[str]], *, words: int, again: int
 ) -> None:
-    """Print a table. Columns for which a narrow window has no room follow below, beside the first ones again.
+    """Print a table; columns that do not fit follow in further tables that repeat the key columns.
 
-    words: how many columns, the first ones, are no figures. again: how many tell the rows apart.
+    words: the number of leading text columns. again: the number of leading key columns.
     """
     columns = [_Column(cells) for cells in zip(names, *rows, strict=True)]
     for first, chosen in enumerate(_side_by_side(columns, again, console.width)):
@@ -50,7 +50,7 @@ def print_whole(
 
 
 class _Column:
-    """How wide a column must be, so that no word of it is broken, and so that nothing of it is."""
+    """A column's widths: `needed` to break no word, `whole` to wrap no cell."""
 
     def __init__(self, cells: Sequence[str]) -> None:
         longest = max(cell_len(word) for cell in cells for word in (*cell.split(), ""))
@@ -59,7 +59,7 @@ class _Column:
 
 
 def _side_by_side(columns: Sequence[_Column], again: int, width: int) -> Iterator[list[int]]:
-    """The numbers of the columns of each table."""
+    """Yield the column indexes of each table."""
     chosen = first = list(range(again))
     for number in range(again, len(columns)):
         more = [*chosen, number]
@@ -71,12 +71,12 @@ def _side_by_side(columns: Sequence[_Column], again: int, width: int) -> Iterato
 
 
 def _taken(columns: Iterable[_Column]) -> int:
-    """How much of a window they need, side by side."""
+    """Return the total width that the columns need."""
     return sum(column.needed + _GAP_COLUMNS for column in columns) - _GAP_COLUMNS
 
 
 def on_one_line(text: str) -> str:
-    """A text with control characters written out."""
+    """Escape a text's control characters, so that it prints safely on one line."""
     if text.isprintable():
         return text
     return "".join(c if c.isprintable() or c == _WIDE_SPACE else f"\\x{ord(c):02x}" for c in text)

@@ -1,4 +1,4 @@
-"""`yakujo practise`."""
+"""`yakujo practise`: act as the counterparty in a trial network."""
 
 import time
 from typing import Annotated
@@ -25,11 +25,11 @@ def practise(
         ),
     ] = None,
 ) -> None:
-    """Be the other side of every trade that a client sends in a trial network, until Ctrl-C.
+    """Act as the counterparty of every trade that a client sends in a trial network, until Ctrl-C.
 
-    It runs beside the node of a trial that `yakujo init` made, and says what it hears and does. The first
-    trade matches, the next is one yen off, the next is refused, and so on, until the client has seen each
-    answer. Started again, it goes on where it was. In any other network it does nothing and says why.
+    It runs beside a trial node made by `yakujo init`, and prints what it receives and does. The first trade
+    matches, the next is one yen off, the next is rejected, and so on, until the client has seen each answer.
+    After a restart it resumes. In any other network it does nothing and says why.
     """
     settings = readable_settings(folder)
     practice = Practice(folder, settings, answer, _say)
@@ -51,5 +51,4 @@ def practise(
 
 
 def _say(text: str) -> None:
-    """Print at once: whoever reads waits for it."""
     print(text, flush=True)

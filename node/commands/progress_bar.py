@@ -9,7 +9,7 @@ from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, T
 
 @contextmanager
 def block_bar(*, shown: bool, what: str = "blocks") -> Iterator[Callable[[int, int], None]]:
-    """A progress bar beside the output, where somebody looks; told of how much is done, and of all."""
+    """Show a progress bar on standard error if `shown`; yield a callback that takes (done, total)."""
     columns = (TextColumn(what), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     with Progress(*columns, console=Console(stderr=True), transient=True, disable=not shown) as bar:
         task = bar.add_task(what, total=None)

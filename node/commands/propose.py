@@ -1,6 +1,6 @@
-"""`yakujo propose`: to be the first who says what several must say.
+"""`yakujo propose`: start a decision that several members or both parties must approve.
 
-Votes on members are also commands of their own.
+Votes on members are also top-level commands.
 """
 
 import re

@@ -1,4 +1,4 @@
-"""`yakujo prove`."""
+"""`yakujo prove`: export proofs that entries are on the ledger."""
 
 from pathlib import Path
 from typing import Annotated
@@ -27,9 +27,9 @@ PROOF, DISCLOSURE = ".tlog-proof", ".disclosure"
 
 
 class Written(BaseModel):
-    """A proof that was written. what: the entry in words, empty where this node cannot read it.
+    """A proof file written by `yakujo prove`. what: the entry's description; empty if unreadable here.
 
-    disclosure: the file with its key, where one was asked for.
+    disclosure: the file with the entry's key, if requested.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -143,7 +143,7 @@ def _print(written: list[Written], settings: NodeSettings, clock: MarketClock) -
 
 
 def _sentence(one: Written, clock: MarketClock) -> str:
-    """What a proof proves."""
+    """Describe in one sentence what a proof proves."""
     found = one.verdict
     what = one.what or f"an entry of kind {found.kind} that this node does not read"
     when = f" at {clock.at(found.block_time)} {clock.time_zone} by its clock" if found.block_time else ""

@@ -1,4 +1,4 @@
-"""`yakujo rebuild`."""
+"""`yakujo rebuild`: start a new generation of the ledger's stream from the nodes' archives."""
 
 import sys
 from pathlib import Path
@@ -65,10 +65,10 @@ Number = Annotated[
 
 
 class Rebuilt(BaseModel):
-    """How far an archive goes, or what a statement says.
+    """The output of `yakujo rebuild`: the extent of an archive, or the content of a statement.
 
-    generation: that the node is in, or that the statement is for. statement: its digest. signed_by, members,
-    needed: how many of them must sign. aside: where the server's old data was moved.
+    generation: the node's, or the statement's. statement: its digest. needed: how many of `members` must
+    sign. aside: where the server's old data was moved.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -127,7 +127,7 @@ def rebuild(
 
 
 def _warn_of_lost_archive() -> None:
-    """Say what may be lost by a signature of a node that cannot compare. At a terminal, ask."""
+    """Warn that signing without an archive may lose blocks. At a terminal, ask for confirmation."""
     screen(stderr=True).print(_LOST)
     if sys.stdin.isatty():
         typer.confirm("Sign it all the same?", abort=True, err=True)
@@ -161,7 +161,7 @@ def _stated(settings: NodeSettings, generation: Generation) -> Rebuilt:
 
 
 def _signing(folder: Path, file: Path, done: Rebuilt) -> str:
-    """What comes after a signature."""
+    """Return the next steps after signing."""
     if (lacking := (done.needed or 0) - len(done.signed_by)) > 0:
         others = listed([sp for sp in done.members if sp not in done.signed_by])
         return f"Next: {lacking} more of {others} must sign.\n  yakujo rebuild FOLDER --sign {file}"
@@ -169,7 +169,7 @@ def _signing(folder: Path, file: Path, done: Rebuilt) -> str:
 
 
 def _starting(settings: NodeSettings, folder: Path, done: Rebuilt) -> str:
-    """What comes after the generation was taken."""
+    """Return the next steps after the new generation is applied."""
     lines = [f"{settings.sp} uses generation {done.generation} from its next start."]
     if not isinstance(settings.ledger, EmbeddedLedger):
         lines.append(_OWN_SERVER)

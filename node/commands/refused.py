@@ -1,4 +1,4 @@
-"""`yakujo refused`."""
+"""`yakujo refused`: list rejected messages."""
 
 from typing import Annotated
 

@@ -1,4 +1,4 @@
-"""`yakujo reload`."""
+"""`yakujo reload`: apply changed settings to a running node."""
 
 import sys
 from pathlib import Path
@@ -33,9 +33,9 @@ def reload(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
 
 
 def operated(folder: Path, order: Order, *, as_json: bool, nothing: str = "", failed: str = "") -> None:
-    """Have the running node do it, and print what became of it.
+    """Send an operator's order to the running node, print the result and exit.
 
-    nothing, failed: what to say where there was nothing to do, and behind what was refused.
+    nothing: the text if there was nothing to do. failed: the text that follows a rejection.
     """
     outcome = operate(load_without_clients(folder / NODE_FILE), order)
     if as_json:

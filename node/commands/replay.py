@@ -1,4 +1,4 @@
-"""`yakujo replay`."""
+"""`yakujo replay`: run a client's past messages through its mappings."""
 
 from pathlib import Path
 from typing import Annotated
@@ -68,7 +68,7 @@ def _print(console: Console, found: Replayed) -> None:
 
 
 def _print_tally(console: Console, name: str, tally: Tally) -> None:
-    """The numbers that are not zero, and why messages are rejected."""
+    """Print the non-zero counts and the reasons for rejections."""
     counts = {
         "read": tally.read,
         "rejected": tally.refused,

@@ -1,4 +1,4 @@
-"""`yakujo restore`."""
+"""`yakujo restore`: replace a damaged or lost store."""
 
 import asyncio
 import sys
@@ -80,12 +80,12 @@ def restore(
 
 
 def begin(folder: Path) -> Restored:
-    """The first half: a new store with what was kept. The other half is to catch up with the ledger."""
+    """Create a new store from the data that can be salvaged, without catching up with the ledger."""
     return restore_store(settings_in(folder).data_folder)
 
 
 def _catch_up(folder: Path) -> None:
-    """Get the ledger from the other members, in sight of whoever waits for it."""
+    """Fetch the ledger from the other members, showing progress."""
     configure_logging(level=LogLevel.WARNING)  # the node has logged the rest when it was new
     console, began = screen(), time.monotonic()
     columns = (TextColumn("ledger"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
@@ -116,7 +116,7 @@ async def _caught_up_in_sight(settings: NodeSettings, bar: Progress) -> Head:
 
 
 async def _tell_silence(heard: Callable[[], float], console: Console) -> NoReturn:
-    """Say what the command waits for, as long as nothing comes. heard: when something came last."""
+    """Print what the command waits for while nothing arrives. heard: the time of the last progress."""
     while True:
         await asyncio.sleep(SILENT_SECONDS)
         if time.monotonic() - heard() >= SILENT_SECONDS:
@@ -144,7 +144,7 @@ def _print_salvaged(console: Console, found: SalvageReport) -> None:
 
 
 def _lost(one: TableReport) -> str:
-    """What is known to be missing of a table, in words; empty where nothing is."""
+    """Describe what is known to be lost from a table; empty if nothing."""
     spans = ", ".join(f"{s.first}-{s.last}" if s.last > s.first else f"{s.first}" for s in one.lost[:_NAMED])
     said = [f"{one.lost_rows:,} (numbers {spans}{', …' if len(one.lost) > _NAMED else ''})"] if spans else []
     if one.broken and not one.lost_rows:
@@ -157,7 +157,7 @@ def _lost(one: TableReport) -> str:
 
 
 def _findings(found: SalvageReport) -> list[str]:
-    """What a person must do something about."""
+    """List the losses that need the operator's action."""
     lines = []
     for lost in found.lost_arrivals[:_NAMED]:
         lines.append(f"ask {lost.client} to send {lost.origin} again")

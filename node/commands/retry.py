@@ -1,4 +1,4 @@
-"""`yakujo retry`."""
+"""`yakujo retry`: list or retry work that was set aside after an internal error."""
 
 from datetime import datetime
 from typing import Annotated
@@ -20,7 +20,7 @@ NOTHING = "nothing is set aside"
 
 
 class SetAsideWork(PrintedModel):
-    """Work that is set aside.
+    """A work item that was set aside after an internal error, as `retry --list` shows it.
 
     error: the exception and its line. reason: the exception's text, which may quote a message.
     """

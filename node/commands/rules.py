@@ -1,4 +1,4 @@
-"""`yakujo rules`: what a broker and an investor agree on, as a document."""
+"""`yakujo rules`: show, check, compare and try the rules that a broker and an investor agree on."""
 
 from pathlib import Path
 from typing import Annotated
@@ -129,7 +129,7 @@ def try_(
 
 
 def _checks_of_document(path: Path) -> list[Check]:
-    """Errors by place; or, where there are none, that it is well, and advice."""
+    """List a document's errors by place; if there are none, a success line and any advice."""
     try:
         document = RulesDocument.model_validate(read_tree(path))
     except RulesDocumentError as error:

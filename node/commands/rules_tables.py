@@ -1,4 +1,4 @@
-"""How rules and what they come to are printed."""
+"""Build the tables that show matching rules and a trade's calculation."""
 
 import re
 from collections.abc import Sequence
@@ -18,7 +18,7 @@ _WHOLE_NUMBER = re.compile(r"(?<![\d.])\d{4,}")
 
 
 def rules_table(rules: Sequence[RuleShown]) -> Table:
-    """All rules, those by default marked."""
+    """Build a table of all rules, marking those that are defaults."""
     table = Table(box=None, pad_edge=False)
     for name in ("rule", "what holds", ""):
         table.add_column(name, overflow="fold")
@@ -30,7 +30,7 @@ def rules_table(rules: Sequence[RuleShown]) -> Table:
 
 
 def figures_table(found: Calculation) -> Table:
-    """The money of each fund, and the sums."""
+    """Build a table of each fund's calculated amounts, with totals."""
     table = Table(box=None, pad_edge=False)
     table.add_column("")
     kinds = [fee.kind for fee in found.totals.fees]
@@ -64,7 +64,7 @@ def _amount(money: Money | None) -> str:
 
 
 def working_table(found: Calculation) -> Table:
-    """Each step: 56,910,000 x 0.001 = 56,910 -> 56,910 (down)."""
+    """Build a table of the calculation steps: 56,910,000 x 0.001 = 56,910 -> 56,910 (down)."""
     table = Table(box=None, pad_edge=False)
     for name in ("", "step", "working", "exact", "figure", "rule"):
         table.add_column(name, justify="right" if name in {"exact", "figure"} else "left", overflow="fold")

@@ -1,4 +1,4 @@
-"""`yakujo run`."""
+"""`yakujo run`: run the node."""
 
 from typing import Annotated
 

@@ -1,4 +1,4 @@
-"""`yakujo scrub`."""
+"""`yakujo scrub`: check the archive for corruption."""
 
 import sys
 import time
@@ -59,12 +59,12 @@ def _rest(seconds: float) -> None:
 
 
 def _work_on(_: float) -> None:
-    """Rest not at all."""
+    """Do not pause."""
 
 
 @contextmanager
 def _bar(*, shown: bool) -> Iterator[Callable[[int, int], None]]:
-    """A progress bar beside the output, where somebody looks."""
+    """Show a progress bar on standard error if `shown`."""
     columns = (TextColumn("blocks"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     with Progress(*columns, console=Console(stderr=True), transient=True, disable=not shown) as bar:
         task = bar.add_task("blocks", total=None)

@@ -1,4 +1,4 @@
-"""Sentences on a terminal, also Japanese ones: no line begins with 。 and no reference is taken apart."""
+"""Wrap English and Japanese text for a terminal: no line begins with 。 and no reference is split."""
 
 import re
 from collections.abc import Iterator
@@ -15,14 +15,14 @@ _CLOSING = "。、）」』)\\]！？：；,.:;・ーぁぃぅぇぉっゃゅょ
 _TOGETHER = re.compile(
     rf"[{re.escape(_OPENING)}]*(?:[^\s{_WIDE}{re.escape(_OPENING)}]+|[^\s])[{_CLOSING}]*[円件株]?[{_CLOSING}]*\s*|\s+"
 )
-"""What stands together: a word, a reference or a figure, or one Japanese character, with its marks."""
+"""An unbreakable unit: a word, reference, figure or Japanese character, with its punctuation."""
 _WORD = re.compile(r"\S+\s*|\s+")
 _CHARACTERS_MAX = 12  # of a word with its blank, on average in English, names and references included
 
 
 @dataclass(frozen=True, slots=True)
 class Sentence:
-    """A text whose lines end where people would end them: rich itself takes apart what has no blanks."""
+    """A Rich renderable that wraps at natural breaks; Rich itself splits text without spaces anywhere."""
 
     text: str
     style: str = ""
@@ -48,6 +48,6 @@ def _lines(text: str, width: int) -> Iterator[str]:
 
 
 def _parts(text: str) -> list[str]:
-    """Between which a line may end: English at its blanks alone, also where a name in it is Japanese."""
+    """Split a text where lines may break. English breaks only at spaces, even with a Japanese name."""
     is_english = text.count(" ") * _CHARACTERS_MAX > len(text)
     return (_WORD if is_english else _TOGETHER).findall(text)

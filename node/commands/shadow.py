@@ -1,4 +1,4 @@
-"""`yakujo shadow`: a node that does all the work beside another system, and answers nobody."""
+"""`yakujo shadow`: run a silent node beside another system and compare their answers."""
 
 from datetime import UTC, datetime
 from pathlib import Path

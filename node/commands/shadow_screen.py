@@ -1,4 +1,4 @@
-"""The report of a shadow, on the screen."""
+"""Print the result of `yakujo shadow report`."""
 
 from collections.abc import Sequence
 
@@ -12,7 +12,7 @@ _ALONE = ("messages", "client", "message", "system", "status", "first", "explana
 
 
 def print_report(console: Console, found: ShadowReport) -> None:
-    """Print the numbers of each client, then what differs and what one system alone has told."""
+    """Print each client's counts, then the differences and the messages that only one system sent."""
     figures = ("client", "equal", "differing", "only new", "only old", "unreadable")
     figured = ([str(value) for value in one.model_dump().values()] for one in found.clients)
     console.print(plain_table(figures, figured))

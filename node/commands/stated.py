@@ -1,4 +1,4 @@
-"""An institution's statement, written to a file for whoever submits it, and the document that it names."""
+"""Write an institution's signed statements, and the documents they refer to, to files for submission."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -11,7 +11,7 @@ from node.sealing.document import Document
 
 
 def write_and_tell(statement: InstitutionAct, output: Path | None, document: Document | None = None) -> None:
-    """Write a statement and say what it says. document: what it names, where it is new."""
+    """Write a signed statement to a file and print a summary. document: a new document it refers to."""
     path = _path(statement, output)
     beside = path.with_suffix(".document.json")
     if document is not None:
@@ -29,7 +29,7 @@ def write_and_tell(statement: InstitutionAct, output: Path | None, document: Doc
 
 
 def write_all_and_tell(statements: Sequence[InstitutionAct], output: Path | None) -> None:
-    """The same of what a list says, which may be several statements: one file has them all."""
+    """Write one or more signed statements to a single file and print a summary."""
     first, last = statements[0], statements[-1]
     if first is last:
         write_and_tell(first, output)

@@ -1,4 +1,4 @@
-"""`yakujo stats`."""
+"""`yakujo stats`: report confirmation statistics from the ledger."""
 
 import asyncio
 import logging
@@ -97,7 +97,7 @@ def stats(
 
 
 def _verified(view: View, asked: Asked) -> FiguresReport:
-    """As of one moment for both: what the node takes in meanwhile is left out."""
+    """Compute and verify the statistics at one ledger position, ignoring later entries."""
     # What a replay logs, the node has logged when it was new.
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
     keys = own_keys(view.settings, is_own=True)

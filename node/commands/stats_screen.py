@@ -1,4 +1,4 @@
-"""How `yakujo stats` shows figures to people: the most telling of them; all are in --json and --csv."""
+"""Print the main figures of `yakujo stats`; --json and --csv have all of them."""
 
 from collections.abc import Iterator, Sequence
 from zoneinfo import ZoneInfo
@@ -23,7 +23,7 @@ _OF_MESSAGES = (
 
 
 def print_figures(console: Console, view: View, found: FiguresReport) -> None:
-    """Print what is in the report."""
+    """Print a statistics report as tables."""
     for name, value in _ledger(view, found):
         console.print(f"{name:<9} {value}", soft_wrap=True)
     _print_figures(console, found, view)
@@ -68,7 +68,7 @@ def _of_trades(figures: Figures) -> Iterator[object]:
 
 
 def _open(figures: Figures) -> str:
-    """How many are open, and of which status."""
+    """Format the number of open trades, with a breakdown by status."""
     parts = {
         "NMAT": figures.unmatched,
         "PEND": figures.pending,

@@ -1,4 +1,4 @@
-"""`yakujo status`."""
+"""`yakujo status`: show a node's health."""
 
 import typer
 from rich.console import Console
@@ -37,7 +37,7 @@ def status(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
 
 
 def show(found: NodeStatus, clock: MarketClock, console: Console) -> None:
-    """Print it for people."""
+    """Print a node's status: ledger, members, clients, sessions, votes and findings."""
     table = Table(show_header=False, box=None, pad_edge=False)
     for name, value in _lines(found, clock):
         table.add_row(name, value)

@@ -1,4 +1,4 @@
-"""`yakujo today`."""
+"""`yakujo today`: summarize a day's open trades by break."""
 
 import os
 import re
@@ -58,9 +58,9 @@ def today(
     japanese: Japanese = None,
     as_json: AsJson = False,
 ) -> None:
-    """Say how many trades are open, why, and who must act, from each institution's side.
+    """Show how many trades are open, why, and who must act, from each institution's side.
 
-    Trades that have one cause are told together. `yakujo why` explains a single one.
+    Trades with the same cause are grouped together. `yakujo why` explains a single one.
     """
     settings = readable_settings(folder)
     with TradeIndex(settings.data_folder) as index, reading(settings) as view:
@@ -91,7 +91,7 @@ def terminal_language(*, japanese: bool | None) -> str:
 
 
 def served(view: View, name: str | None) -> list[str]:
-    """The LEIs of the institutions that this node acts for, by name. name: of one. Raises SettingsError."""
+    """List the LEIs of the institutions served, or only of the one `name` matches. Raises SettingsError."""
     known = view.register.now.by_lei
     leis = sorted(view.register.served_by(view.settings.sp), key=lambda lei: known[lei].name)
     if name is None:
@@ -104,19 +104,19 @@ def served(view: View, name: str | None) -> list[str]:
 
 
 def narrow_screen() -> Console:
-    """Where sentences go: lines that are too long are not read."""
+    """Create a console of at most 80 columns, for readable prose."""
     console = screen()
     console.width = min(console.width, WIDTH_MAX)
     return console
 
 
 def said(words: Words, language: str) -> str:
-    """In the language that is wanted; what came from outside stays on its line."""
+    """Return a text in the requested language, with control characters escaped."""
     return on_one_line(words.ja if language == "ja" else words.en)
 
 
 def _print(console: Console, one: Today, clock: MarketClock, earlier: date | None, language: str) -> None:
-    """One institution's day. earlier: the latest trade date before it of which trades are open."""
+    """Print one institution's day. earlier: the latest earlier trade date with open trades."""
     console.print(on_one_line(one.institution), style="dim")
     console.print(Sentence(said(one.headline, language), "bold"))
     console.print(_when(one, clock, language), style="dim")
@@ -146,7 +146,7 @@ def _when(one: Today, clock: MarketClock, language: str) -> str:
 
 
 def _table(causes: Sequence[OpenCause], language: str) -> Table:
-    """How many trades, and what there is to say of them."""
+    """Build a table of breaks, with the number of trades for each."""
     table = Table.grid(padding=(0, 2))
     table.add_column(justify="right", no_wrap=True)
     table.add_column(overflow="fold")
@@ -163,7 +163,7 @@ def _table(causes: Sequence[OpenCause], language: str) -> Table:
 
 
 def references_of(cause: OpenCause, language: str) -> str:
-    """What the trades go by, for `yakujo why`."""
+    """Format the first few references of a break's trades, for use with `yakujo why`."""
     names = list(dict.fromkeys(row.reference or row.trade for row in cause.rows))
     shown = ", ".join(map(on_one_line, names[:REFERENCES_MAX]))
     every = cause.count if cause.more else len(names)
@@ -172,7 +172,7 @@ def references_of(cause: OpenCause, language: str) -> str:
 
 
 def _below(one: Today, earlier: date | None, language: str) -> list[str]:
-    """What is not in the sentence above."""
+    """Return the further lines that follow the summary sentence."""
     told = [render(language, "terminal_unknown", count=one.unknown)] if one.unknown else []
     if earlier is not None:
         code = "terminal_earlier_many" if one.earlier >= EARLIER_MAX else "terminal_earlier"

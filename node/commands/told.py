@@ -1,4 +1,4 @@
-"""What an act brings with it, told before it is submitted; what became of it, told as an exit code too."""
+"""Submit governance acts: warn of their consequences first, then report the result and exit."""
 
 import sys
 from collections.abc import Sequence
@@ -24,7 +24,7 @@ def submit_and_tell(
     as_json: bool,
     document: Document | None = None,
 ) -> NoReturn:
-    """Submit an act, say what became of it, and exit: 1 where it does not count or is not placed yet."""
+    """Submit a governance act, print the result and exit: 1 if it is invalid or not yet on the ledger."""
     _warn(settings, act)
     found = submit_act(settings, act, wait_seconds, document)
     if as_json:
@@ -42,7 +42,7 @@ def submit_all_and_tell(
     as_json: bool,
     document: Document | None = None,
 ) -> NoReturn:
-    """The same of what a list says, which may be several acts: then it is told of all of them together."""
+    """Submit one or more governance acts, print one combined result and exit."""
     if len(acts) == 1:
         _warn(settings, acts[0])
     found = together(submit_acts(settings, acts, wait_seconds, document))
@@ -59,7 +59,7 @@ def _end(found: Submitted, wait_seconds: float) -> NoReturn:
 
 
 def _warn(settings: NodeSettings, act: Act) -> None:
-    """Say what a removal brings with it. At a terminal, ask before a node votes against itself."""
+    """Warn of a removal's consequences. At a terminal, ask before a node votes against itself."""
     if not isinstance(act, RemoveMember):
         return
     with reading(settings) as view:

@@ -1,4 +1,4 @@
-"""What an operator tells a client about a trade: the answer first, then in short what came and went."""
+"""Print the short form of `yakujo trace`: each trade's status, then a timeline of its messages."""
 
 from collections import Counter
 from collections.abc import Container, Iterator, Mapping, Sequence
@@ -29,9 +29,9 @@ FUNDS_MAX = 20
 EVENTS_MAX = 40
 
 Line: TypeAlias = tuple[str, str]
-"""What a line is about, and what it says."""
+"""A label and its text."""
 Event: TypeAlias = tuple[datetime, datetime, str]
-"""When something came or was to go, when it came or went, and what it is."""
+"""A timeline event: when it arrived or was queued, when it arrived or was sent, and its text."""
 
 _DONE = {
     "note": "wrote a note",
@@ -47,7 +47,7 @@ _FATES = {
 
 
 def print_answer(console: Console, found: Trace, refusals: Mapping[str, str]) -> None:
-    """How each trade stands and why. refusals: what clients were told of rejected messages, by source."""
+    """Print each trade's status and reasons. refusals: the rejection texts, by message source."""
     if found.waits is not None:
         _print_wait(console, found.waits)
     for text in found.set_aside:
@@ -76,19 +76,19 @@ def print_answer(console: Console, found: Trace, refusals: Mapping[str, str]) ->
 
 
 def _who_was_told(said: Said) -> str:
-    """Who knows why a message was rejected: the formats of custodians have no answer for them."""
+    """Say who was informed of a rejection; custodians' formats have no rejection message."""
     is_told = any(one.kind == "refusal" for one in said.deliveries)
     return "The client was told" if is_told else "The client gets no answer"
 
 
 def _of_settlement(found: Trace, trade: str) -> Iterator[str]:
-    """How the funds of a trade settle, each with the reasons of its custodian."""
+    """Yield each fund's settlement status, with its custodian's reasons."""
     for one in [fund for fund in found.settling if fund.trade == trade][:FUNDS_MAX]:
         yield ": ".join(filter(None, (how_it_settles(one), "; ".join(one.why))))
 
 
 def how_it_settles(one: SettlingFund) -> str:
-    """How the last instruction of a fund stands."""
+    """Format the status of a fund's latest settlement instruction as one line."""
     said = f", {one.said.replace('_', ' ')}" if one.said and one.said != one.standing else ""
     part = (
         f", {one.settled} of {one.quantity} settled"
@@ -102,7 +102,7 @@ def how_it_settles(one: SettlingFund) -> str:
 
 
 def print_course(console: Console, found: Trace, clock: MarketClock) -> None:
-    """What came from clients and what they were told, in order of time, each in a line."""
+    """Print inbound messages, answers and user actions in time order, one per line."""
     console.print(f"\nWhat came and went, by the clock of {clock.time_zone}:")
     people = ((one.at, one.at, _of_person(one)) for one in found.people)
     course = sorted(
@@ -119,7 +119,7 @@ def print_course(console: Console, found: Trace, clock: MarketClock) -> None:
 
 
 def _course(said: Said, clock: MarketClock) -> Iterator[Event]:
-    """A message, and what clients were told because of it: alike things together."""
+    """Yield the events of a message and its answers, grouping similar ones."""
     names = [f"raw:{arrival.id}" for arrival in said.arrivals]
     names += [f"position:{said.place.position}"] if said.place is not None else []
     begun = said.arrivals[0].received if said.arrivals else said.place.time if said.place else None
@@ -142,7 +142,7 @@ def _why_not_told(one: Delivered) -> str:
 
 
 def _of_person(one: PersonAct) -> str:
-    """What somebody has done or said."""
+    """Describe a user's action or note."""
     who = f"{one.full_name} ({one.person})" if one.person else one.full_name
     what = " ".join(filter(None, (_DONE.get(one.did, one.did), one.act)))
     return f"{who} of {one.institution}: {what}{f': {one.text}' if one.text else ''}"
@@ -156,7 +156,7 @@ def _print_wait(console: Console, waits: ContractWait) -> None:
 
 
 def title(said: Said) -> str:
-    """Who said what, and what became of it."""
+    """Format a traced message's heading: its sender, kinds and state."""
     if said.canonical is None:
         state = said.arrivals[0].state
         return f"{said.sender}: {said.fault or _FATES.get(state, 'not on the ledger')}"
@@ -178,7 +178,7 @@ def _kinds(submission: Submission) -> Iterator[str]:
 
 
 def _print_lines(console: Console, lines: Iterator[Line] | Sequence[Line]) -> None:
-    """Texts that wrap beside what they are about; what has spaces in it breaks there, an id nowhere."""
+    """Print labels with wrapped text beside them, breaking at spaces and never inside an id."""
     table = Table.grid(padding=(0, 2))
     table.add_column(no_wrap=True)
     table.add_column(overflow="fold")
@@ -188,7 +188,7 @@ def _print_lines(console: Console, lines: Iterator[Line] | Sequence[Line]) -> No
 
 
 def _of_trade(row: TradeRow, told: Result | None, spoke: Container[str]) -> Iterator[Line]:
-    """spoke: the institutions that have said something of it."""
+    """Yield a trade's detail lines. spoke: the institutions that have submitted messages for it."""
     yield "trade", deal_of(row)
     for about, name, references in (
         ("broker", row.broker, row.broker_references),

@@ -1,4 +1,4 @@
-"""A trace on the screen."""
+"""Print the long form of `yakujo trace`: every message, result and settlement instruction."""
 
 import json
 from collections.abc import Iterator
@@ -33,7 +33,7 @@ CONTRACT_CHARACTERS = 27  # its name and enough of the digest to tell versions a
 
 
 def print_trace(console: Console, found: Trace, clock: MarketClock, *, in_full: bool) -> None:
-    """Print all of it. in_full: the canonical form as it is, not in words."""
+    """Print a whole trace. in_full: show canonical messages verbatim instead of summarized."""
     console.print(f"times by the clock of {clock.time_zone}", style="dim")
     for number, said in enumerate(found.messages, start=1):
         console.print(Rule(f"{number}. {title(said)}", align="left"))
@@ -118,7 +118,7 @@ def _print_canonical(console: Console, submission: Submission, *, in_full: bool)
 
 
 def in_words(message: Message) -> Iterator[str]:
-    """The canonical form in lines, without what is the same in all of them."""
+    """Yield summary lines for a canonical message, omitting the fields that all messages share."""
     if isinstance(message, ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalculation):
         yield _terms_in_words(message.terms, message.block)
     for name in ("cancels", "replaces", "answers", "agreed", "affirmed", "about", "adopts", "remarks"):

@@ -1,4 +1,4 @@
-"""`yakujo trades`."""
+"""`yakujo trades`: list the trades that this node can read."""
 
 from collections.abc import Iterator
 from decimal import Decimal
@@ -83,9 +83,9 @@ def trades(
 
 
 def print_trades(console: Console, rows: list[TradeRow]) -> None:
-    """The trades in a table where there is room, else in lines that keep ids and references whole.
+    """Print trades as a table if it fits, otherwise as lines that keep ids and references whole.
 
-    In a file each trade has one line.
+    Redirected output has one line per trade.
     """
     table = trade_table(rows)
     width = Measurement.get(console, console.options.update(max_width=WIDEST), table).maximum
@@ -114,21 +114,21 @@ def _below(row: TradeRow, width: int) -> Iterator[str]:
 
 
 def deal_of(row: TradeRow) -> str:
-    """What is traded: "buy 30,000 of 7203 at 2845.5 on 2026-11-20"."""
+    """Format a trade's terms: "buy 30,000 of 7203 at 2845.5 on 2026-11-20"."""
     quantity = f"{Decimal(row.quantity):,} of " if row.quantity else ""
     price = f" at {row.price}" if row.price else ""
     return f"{row.side} {quantity}{row.japan_code or row.isin or ''}{price} on {row.trade_date}"
 
 
 def _open(row: TradeRow) -> str:
-    """In which fields the sides differ, or whose word is missing."""
+    """Name the fields that differ, or the side whose message is missing."""
     if row.differing:
         return _some(row.differing)
     return awaited_text(row.waiting.of, row.waiting.until) if row.waiting else ""
 
 
 def trade_table(rows: list[TradeRow]) -> Table:
-    """The trades, one a line."""
+    """Build a table with one row per trade."""
     table = Table(box=None, pad_edge=False)
     for name in ("trade", "status", "side", "security", "quantity", "price", "trade date", "funds", "broker"):
         table.add_column(name, justify="right" if name in {"quantity", "price", "funds"} else "left")

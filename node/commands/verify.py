@@ -1,4 +1,4 @@
-"""`yakujo verify`."""
+"""`yakujo verify`: check a proof offline."""
 
 import json
 from collections.abc import Iterable
@@ -150,7 +150,7 @@ def _sentence(found: Verdict, clock: MarketClock) -> str:
 
 
 def _lines(found: Verdict, clock: MarketClock) -> list[tuple[str, str]]:
-    """The rest, for who compares."""
+    """Return the proof's details, for readers who compare them."""
     signed = [
         (
             "signed",

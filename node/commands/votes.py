@@ -1,4 +1,4 @@
-"""`yakujo admit`, `yakujo remove` and `yakujo replace-key`: what more than half of the members must say."""
+"""`yakujo admit`, `yakujo remove` and `yakujo replace-key`: votes that need a majority of members."""
 
 from pathlib import Path
 from typing import Annotated

@@ -1,4 +1,4 @@
-"""`yakujo why`."""
+"""`yakujo why`: explain why one trade is open and who must act."""
 
 import shlex
 from collections.abc import Sequence
@@ -81,7 +81,7 @@ def why(
 
 
 def unknown_name(view: View, institutions: Sequence[str], name: str) -> str:
-    """What to do where no trade has a name: another may be meant, in other letters or as a part."""
+    """Build the error text for an unknown reference, suggesting similar ones."""
     found = list[IndexedTrade]()
     with suppress(SearchRefusedError, IndexUnusableError), TradeIndex(view.settings.data_folder) as index:
         index.catch_up(view, FILLING_MAX)
@@ -112,13 +112,13 @@ def _print(console: Console, one: Why, folder: Path, language: str) -> None:
 
 
 def rows_command(reference: str, folder: Path) -> str:
-    """What prints the rows, ready for a shell: a reference may hold whatever a client has typed."""
+    """Format the `yakujo why --rows` command, shell-quoted because a reference may hold anything."""
     where = () if folder == HERE else (str(folder),)
     return shlex.join(["yakujo", "why", on_one_line(reference), *where, "--rows"])
 
 
 def _print_rows(found: Sequence[Why]) -> None:
-    """The corrections as a file has them. Raises NotFoundError where there are none."""
+    """Print the corrected rows in file form. Raises NotFoundError if there are none."""
     ready = [each for one in found for each in one.rows]
     if not ready:
         text = (
@@ -130,7 +130,7 @@ def _print_rows(found: Sequence[Why]) -> None:
 
 
 def _sides(one: Why, language: str) -> str:
-    """Whose view it is, and what each calls it."""
+    """Name the viewing institution and each side's reference."""
     nothing = render(language, "terminal_nothing_sent")
     own, theirs = one.yours[:1] or (nothing,), one.theirs[:1] or (nothing,)
     return on_one_line(f"{one.institution}: {own[0]}; {one.counterparty}: {theirs[0]}")
@@ -165,7 +165,7 @@ def _name(figure: FigurePair, language: str) -> str:
 
 
 def _acts(one: Why, language: str) -> str:
-    """Who must act, and how."""
+    """Return the sentence that says who must act, and how."""
     if one.whose is None:
         return ""
     whose, step = (said(words, language) if words is not None else "" for words in (one.whose, one.step))

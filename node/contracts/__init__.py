@@ -1,17 +1,17 @@
-"""Runs the matching versions of canonical/contracts on what clients have said.
+"""Run the matching versions ("contracts") of canonical/contracts on clients' submissions.
 
-deciding                what a node can read is checked and handed to the matching version
-submissions             keeps it, with what that has made of it
-results, attestation    a result is held back until the nodes of both sides have signed the same
-answering, overtaken    the answers, copies and instructions that follow a result; what a late one still says
-attesting               signs what this node has come to, for the sides that it acts for
-entry_judgements        how trades stand that leaned on a destroyed day
-copies                  what each side hears of the other's messages
-advising                what answers add: which trade was probably meant, or what to send instead
-standing_answer         what a message hears that is sent again
-open_change, in_force   changes of agreed trades that wait; which messages are in force
-versions, identity      which matching version judges an entry; the digest that it is known by
-deferral, waiting       what waits for a matching version that this node lacks, or behind one that has failed
+deciding                validates submissions and passes them to the matching version
+submissions             stores submissions and their outcomes
+results, attestation    hold a result back until both parties' nodes have signed the same
+answering, overtaken    queue the answers, copies and instructions for a result; update late ones
+attesting               signs this node's results for the parties that it acts for
+entry_judgements        preserves the status of trades that depended on a destroyed day
+copies                  decides which counterparty messages each party may see
+advising                adds advice to answers: the likely trade, or what to send instead
+standing_answer         answers a resent message with its current status
+open_change, in_force   pending changes of agreed trades; messages that are in force
+versions, identity      the matching version for an entry; the digest that identifies it
+deferral, waiting       entries that wait for a missing matching version, or behind a failed entry
 records                 the state of all trades
-determinism             what keeps a matching version from giving different results at different nodes
+determinism             checks that a matching version gives the same results at every node
 """

@@ -1,4 +1,4 @@
-"""What completes an answer: which trade was probably meant, or what to send instead."""
+"""Add advice to an answer: which trade was probably meant, or what to send instead."""
 
 import sqlite3
 from collections.abc import Callable
@@ -35,7 +35,7 @@ Advising = Callable[[Answer], Answer]
 def advising(
     connection: sqlite3.Connection, alone: Alone, outcome: AnyOutcome, role: Role
 ) -> Advising | None:
-    """What completes the answers that a side hears of an outcome; None where there is nothing to add."""
+    """Return a function that adds advice to a party's answers about an outcome; None if there is none."""
     if isinstance(outcome, Rejection):
         found = next(filter(_is_of_nothing, outcome.problems), None)
         if found is None:

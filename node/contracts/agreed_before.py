@@ -1,8 +1,8 @@
-"""What an author has said already about the order of a new trade: it may be meant as a correction of that.
+"""Find a sender's earlier trades for the same order, which a new trade may be meant to correct.
 
-Somebody who finds a mistake after match agreed may send the right split as a new one, which then waits for a
-counterpart that never comes. Before the other side has spoken, both wait, and would fit it equally well.
-Nothing follows from what is found here: it is told, and the author decides.
+After match agreed, a sender may send a corrected allocation as a new one, which then never finds a
+counterpart. Before the counterparty has sent anything, both versions wait and would fit equally well. The
+findings are only advice: the sender decides.
 """
 
 from collections.abc import Iterator
@@ -30,17 +30,17 @@ _ORDERS = (LinkKind.CLIENT_ORDER.value, LinkKind.BROKER_ORDER.value)
 
 
 def agreed_before(working: Working, half: Half) -> tuple[Reference, ...]:
-    """The author's messages about an agreed trade with the same order and block; none where there is none.
+    """Return the references of the sender's agreed trade with the same order and block, if any.
 
-    An order may be done in equal parts: what says the same of each fund corrects nothing.
+    A trade with identical fund figures does not count: an order may be executed in equal parts.
     """
     return _said_before(working, half, (Standing.AGREED,))
 
 
 def waiting_before(working: Working, half: Half) -> tuple[Reference, ...]:
-    """The same of a trade to which the other side has said nothing yet, and that has a fund in common.
+    """Return the references of the sender's unpaired trade with the same order, block and a fund.
 
-    Some split an order by one message for each fund.
+    A shared fund is required because some senders allocate an order with one message per fund.
     """
     return _said_before(working, half, (Standing.ALONE, Standing.UNCLEAR), same_fund=True)
 

@@ -1,4 +1,4 @@
-"""Turns released outcomes into answers, third parties' copies and instructions. Each can fail by itself."""
+"""Turn released outcomes into answers, drop copies and instructions, each of which can fail separately."""
 
 import sqlite3
 from collections.abc import Sequence
@@ -36,7 +36,7 @@ class _Recipient(NamedTuple):
 
 
 class Answering:
-    """Queues all that follows from outcomes. Used by one thread. sp: this one."""
+    """Queues the answers, drop copies and instructions for outcomes at provider `sp`. Single-threaded."""
 
     def __init__(
         self, sp: str, register: Register, deliveries: Deliveries, records: Records, instructing: Instructing
@@ -56,7 +56,7 @@ class Answering:
         *,
         is_new: bool = False,
     ) -> None:
-        """Queue what both sides are told. is_new: the entry was just decided, and may be a repetition."""
+        """Queue both parties' deliveries for outcomes. is_new: just matched, and possibly a resend."""
         alone = Alone(Working(partial(self._records.get, connection))) if outcomes else None
         for stored in outcomes:
             assert alone is not None, "there are outcomes"

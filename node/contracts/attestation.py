@@ -1,9 +1,7 @@
-"""What a side's node says of its results: sealed to the parties, signed for the institutions it acts for.
+"""Attestations: a node's signed digests of its matching results, encrypted for the two parties.
 
-    attestation(items, …) -> bytes        read_attestation(raw, …) -> Attestation
-
-An attestation names positions of the ledger and, for each, a digest of all that the contract said and changed
-there. Nodes that came to the same have the same digest.
+An attestation lists ledger positions, each with a digest of all outcomes and state changes there. Nodes that
+reached the same result have the same digest.
 """
 
 import base64
@@ -30,25 +28,25 @@ Digest = Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
 
 
 class AttestationInvalidError(ValueError):
-    """A sealed entry that is no attestation, or of somebody who may not attest; the text says why."""
+    """An entry is not a valid attestation, or its signer may not attest; the message says why."""
 
 
 class AttestedEntry(Canonical):
-    """One position, and the digest of what the contract did there."""
+    """A ledger position with the digest of the matching's outcomes and state changes there."""
 
     position: Annotated[int, Field(ge=0)]
     digest: Digest
 
 
 class InstitutionSignature(Canonical):
-    """For an institution, by the key of its delegation to the SP, base64."""
+    """A base64 signature for an institution, made with the key that it delegated to the provider."""
 
     institution: Lei
     signature: str
 
 
 class Attestation(Canonical):
-    """contract: the id of the code that ran. signatures: one for each side that the SP acts for."""
+    """A node's result digests under one matching version, signed for each party that it acts for."""
 
     contract: str
     items: Annotated[tuple[AttestedEntry, ...], Field(min_length=1, max_length=ITEMS_MAX)]
@@ -60,9 +58,9 @@ ATTESTATION: TypeAdapter[Attestation] = TypeAdapter(Attestation)
 
 @dataclass(frozen=True, slots=True)
 class WrittenDecision:
-    """What a contract said and changed, as it is stored. changes: by key, None for a record that is gone.
+    """The serialized outcomes and state changes of matching one entry. A None change is a deletion.
 
-    Records that only list others are left out (canonical.contracts.is_list).
+    Index records are left out (canonical.contracts.is_list).
     """
 
     outcomes: Sequence[bytes]
@@ -70,7 +68,7 @@ class WrittenDecision:
 
 
 def decision_digest(contract: str, written: WrittenDecision) -> str:
-    """A digest of what a contract said and changed, 64 hexadecimal digits."""
+    """Return the SHA-256, in hex, of one entry's matching outcomes and state changes."""
     parts = list(written.outcomes)
     for key, text in sorted(written.changes.items()):
         parts += (key.encode(), (text or "").encode())
@@ -87,7 +85,7 @@ def attestation(
     sp: str,
     keys: Mapping[str, Ed25519PrivateKey],
 ) -> bytes:
-    """The plaintext to be sealed with `secret`. items: positions and digests. keys: by institution."""
+    """Build a signed attestation, not yet encrypted. items: positions, digests. keys: by institution."""
     said = Attestation(
         contract=contract,
         items=tuple(AttestedEntry(position=position, digest=digest) for position, digest in items),
@@ -105,7 +103,7 @@ def attestation(
 def read_attestation(
     raw: bytes, secret: DaySecret, sp: str, position: int, register: Register
 ) -> Attestation:
-    """The attestation in `raw`, found sealed at `position` in a block of `sp`, its signatures checked."""
+    """Parse a provider's decrypted attestation and check signatures. Raises AttestationInvalidError."""
     try:
         found = from_canonical_bytes(ATTESTATION, raw)
     except ValueError as error:

@@ -1,4 +1,4 @@
-"""This node's attestations: of all that it has decided, for the sides that it acts for."""
+"""Attest this node's matching results for the parties that it acts for."""
 
 import sqlite3
 
@@ -14,7 +14,7 @@ from node.store import decided_table
 
 
 class Attesting:
-    """Signs attestations. Used by the writer's thread alone."""
+    """Signs and queues attestations of this node's matching results. Writer thread only."""
 
     def __init__(self, sp: str, register: Register, secrets: DaySecrets, keys: NodeKeys) -> None:
         self._sp = sp
@@ -23,7 +23,7 @@ class Attesting:
         self._signing = {lei: own.signing for lei, own in keys.institutions.items()}
 
     def attest(self, connection: sqlite3.Connection) -> bool:
-        """Queue attestations of what this node has not attested yet; whether there were any."""
+        """Queue attestations of results not yet attested, and return whether there were any."""
         rows = decided_table.due_for_attestation(connection, ITEMS_MAX)
         alike: dict[tuple[bytes, str], list[tuple[int, str]]] = {}
         for position, key_id, digest, contract in rows:

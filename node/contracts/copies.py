@@ -1,4 +1,4 @@
-"""What each side hears of an accepted entry: the other side's messages, as much as it may, once it may."""
+"""Decide which counterparty messages each party may see after an accepted entry, and when."""
 
 import sqlite3
 from functools import partial
@@ -17,10 +17,10 @@ from node.store import said_table
 def copies_of(
     connection: sqlite3.Connection, view: View, decision: Decision, submission: Submission, contract: str
 ) -> tuple[list[Copied], Waited]:
-    """What an accepted entry lets each side hear, and what the other had not heard before it.
+    """Return the copies that an accepted entry releases, and a check for what was withheld before.
 
-    view: the state before the entry. contract: the name of what has judged it. What only asks for a change of
-    an agreed trade is heard at once: both have spoken.
+    view: the state before the entry. contract: the matching version's name. A request to change an agreed
+    trade is copied at once, as both parties have already submitted.
     """
     submission = _without_own_block(submission)
     if contract not in SPEAKING_FIRST or asks(decision):
@@ -45,7 +45,7 @@ def _without_own_block(submission: Submission) -> Submission:
 
 
 def asks(decision: Decision) -> bool:
-    """Whether an entry only asks for a change of an agreed trade."""
+    """Return whether a matched entry only requests a change of an agreed trade."""
     return any(isinstance(each, Result) and each.change is not None for each in decision.outcomes)
 
 

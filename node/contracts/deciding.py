@@ -1,7 +1,7 @@
-"""What the contract makes of submissions, before anything of it is kept: at every node the same.
+"""Run the matching version on submissions without storing anything, identically at every node.
 
-Each step is taken for all submissions before the next one begins. The processor then has the code of that
-step at hand, and needs a fifth less time than for one submission after the other.
+Each step runs for all submissions before the next begins. That keeps its code in the CPU cache, and takes a
+fifth less time than one submission after another.
 """
 
 import datetime
@@ -30,9 +30,9 @@ _NO_SUBMISSION = "not a submission in canonical form"
 
 
 class Opened(NamedTuple):
-    """What stood sealed at `position` in a block of `sp`, for which `contract` was chosen.
+    """A decrypted submission entry with its position, provider, secret and matching version.
 
-    time: of the ledger there, as the network's clock shows it.
+    time: ledger time at that position, in the network's time zone.
     """
 
     sp: str
@@ -44,9 +44,9 @@ class Opened(NamedTuple):
 
 
 class Decided(NamedTuple):
-    """What the contract has made of a submission. written: that, as it is stored. digest: as it is attested.
+    """A submission with the matching's decision, its serialized form and the digest to attest.
 
-    is_attested: by others, who could read a day that is destroyed since.
+    is_attested: other nodes attested it, while they could read a day that has since been destroyed.
     """
 
     submission: Submission
@@ -57,10 +57,10 @@ class Decided(NamedTuple):
 
 
 class Deciding:
-    """Runs the contract, and changes nothing. Used by one thread.
+    """Runs the matching version on submissions without changing any state. Single-threaded.
 
-    stood: what others have said of entries that leaned on a destroyed day, by position.
-    own: what this node has put into the outbox.
+    stood: other members' judgements of entries that depended on a destroyed day, by position. own: the cache
+    of this node's own submissions.
     """
 
     def __init__(self, register: Register, records: Records) -> None:
@@ -70,7 +70,7 @@ class Deciding:
         self.own = OwnSubmissions()
 
     def decide(self, connection: sqlite3.Connection, opened: Sequence[Opened]) -> list[Decided | str]:
-        """What each comes to after those before it, or why it does not count."""
+        """Match entries in order, and return for each its decision or the reason why it is invalid."""
         read = [self._read(one) for one in opened]
         faults = [self._fault(one, said) for one, said in zip(opened, read, strict=True)]
         admitted = [
@@ -98,7 +98,7 @@ class Deciding:
         return [fault or next(decided) for fault in faults]
 
     def admitted(self, opened: Opened) -> Submission | None:
-        """Return the submission in an entry if it counts, without running the contract."""
+        """Return an entry's submission if it is valid, without matching it."""
         with suppress(Exception):  # `decide` has met it too, and its alarm is raised
             read = self._read(opened)
             return read.submission if read is not None and self._fault(opened, read) is None else None

@@ -1,13 +1,13 @@
-"""What waits: submissions whose contract this node lacks, or that came while contracts were stopped.
+"""Defer submissions whose matching version this node lacks, or that arrived while matching was stopped.
 
-Everything else goes on: blocks are archived and checked, acts taken, secrets learned, checkpoints signed. Of
-what others attest, this node takes notice at once and compares it when it has decided itself. A day that an
-institution has destroyed stays until what waits before it is decided, so that all nodes forget it at the same
-place. Nothing after the first that waits is decided, as each decision rests on those before it.
+Everything else continues: archiving, governance acts, secrets and checkpoints. Others' attestations are
+recorded at once and compared later. A day's destruction waits for the entries before it, so that all nodes
+forget it at the same position. Nothing after the first deferred entry is matched, as each decision depends on
+earlier ones.
 
-A relationship whose matching has raised an exception is held in the same way, while all others go on. A day
-that one of its institutions destroys meanwhile waits behind it, and so does all that follows of that
-institution. Holds are kept in memory alone: a new start tries all that waits, in order.
+A relationship whose matching raised an exception is held likewise, while others continue. A day that one of
+its institutions destroys meanwhile waits behind it, as does everything later from that institution. Holds are
+only in memory: a restart retries all deferred entries in order.
 """
 
 import datetime
@@ -35,9 +35,9 @@ _NOT_HELD = """
 
 
 class DeferredEntry(NamedTuple):
-    """Something that waits. key_id: of a submission; None where a day is to be forgotten.
+    """A deferred submission (`key_id` is set) or a deferred destruction of an institution's `day`.
 
-    late: a submission that was read only after a grant. institution, day: of what is to be forgotten.
+    late: the submission became readable only after a grant.
     """
 
     position: int
@@ -48,7 +48,7 @@ class DeferredEntry(NamedTuple):
 
 
 class Deferral:
-    """Keeps what waits. Used by the writer's thread alone."""
+    """Tracks ledger entries that cannot be matched yet, and held relationships. Writer thread only."""
 
     def __init__(self, history: ContractHistory, versions: Versions) -> None:
         self._history = history
@@ -61,16 +61,16 @@ class Deferral:
 
     @property
     def is_waiting(self) -> bool:
-        """Whether all relationships wait."""
+        """Whether matching is deferred for all relationships."""
         return self._count > len(self._held_positions)
 
     @property
     def chosen(self) -> str | None:
-        """What the network has chosen for the next entry, by name or id; None where nothing is decided."""
+        """The name or id of the matching version for the next entry; None if matching is stopped."""
         return self._told[0] if self._told is not None else None
 
     def learn_stored(self, connection: sqlite3.Connection) -> None:
-        """Take up where the store is."""
+        """Load the number of deferred entries from the store, and clear all holds."""
         (self._count,) = connection.execute("SELECT COUNT(*) FROM deferred").fetchone()
         self.release(connection)
 
@@ -80,13 +80,13 @@ class Deferral:
         return (broker, investor) in self._held_relationships or broker in held or investor in held
 
     def hold(self, connection: sqlite3.Connection, position: int, secret: DaySecret, *, late: bool) -> None:
-        """Have a submission wait until `release`, and all later ones of its relationship."""
+        """Defer a submission, and all later ones of its relationship, until `release`."""
         self.defer(connection, position, secret.key_id, late=late)
         self._held_positions.add(position)
         self._held_relationships.add((secret.broker, secret.investor))
 
     def hold_shred(self, connection: sqlite3.Connection, position: int, lei: str, day: datetime.date) -> bool:
-        """Have the destruction of a day wait if it must follow what is held; return whether it does."""
+        """Defer a day's destruction if it must follow held entries; return whether it was deferred."""
         if not self._held_institutions and not any(lei in sides for sides in self._held_relationships):
             return False
         self.defer_shred(connection, position, lei, day)
@@ -95,7 +95,7 @@ class Deferral:
         return True
 
     def release(self, connection: sqlite3.Connection) -> None:
-        """End all holds: `ready` gives what they kept."""
+        """Clear all holds, so that the held entries can be applied."""
         for held in (self._held_positions, self._held_relationships, self._held_institutions):
             held.clear()
         for failed in list_failed(connection):
@@ -103,21 +103,21 @@ class Deferral:
                 remove(connection, failed.item)
 
     def contract(self, position: int) -> Contract | None:
-        """What judges the entry at a position now; None where it has to wait."""
+        """Return the matching version for the entry at a position; None if it must be deferred."""
         return None if self.is_waiting else self.versions.at(position)
 
     def defer(self, connection: sqlite3.Connection, position: int, key_id: bytes, *, late: bool) -> None:
-        """Have a submission wait."""
+        """Record a submission as deferred."""
         self._keep(connection, DeferredEntry(position, key_id, late, institution=None, day=None))
 
     def defer_shred(
         self, connection: sqlite3.Connection, position: int, lei: str, day: datetime.date
     ) -> None:
-        """Have a day wait to be forgotten."""
+        """Record the destruction of an institution's day as deferred."""
         self._keep(connection, DeferredEntry(position, None, late=False, institution=lei, day=day))
 
     def ready(self, connection: sqlite3.Connection, count: int) -> Iterator[tuple[DeferredEntry, Contract]]:
-        """What need not wait any more, in order, up to so many; each is given once."""
+        """Remove and yield, in order, up to `count` deferred entries that can now be applied."""
         for position, key_id, late, institution, day in self._not_held(connection, count):
             contract = self.versions.at(position)
             if contract is None:
@@ -128,7 +128,7 @@ class Deferral:
             yield DeferredEntry(position, key_id, bool(late), institution, on), contract
 
     def watch(self, connection: sqlite3.Connection, size: int) -> None:
-        """Raise an alarm, once, where the next entry could not be decided; clear it where it could."""
+        """Raise or clear the alarms for stopped matching and for a missing matching version."""
         chosen = self._history.at(size)
         first = [row[0] for row in self._not_held(connection, 1)] if self.is_waiting else []
         lacking = (self._history.at(at) for at in (size, *first) if self.versions.at(at) is None)
@@ -163,19 +163,19 @@ class Deferral:
 
 
 def is_deferred(connection: sqlite3.Connection, position: int, key_id: bytes) -> bool:
-    """Whether a submission under this secret waits at a position."""
+    """Return whether the submission at a position, under this secret, is deferred."""
     row = connection.execute("SELECT key_id FROM deferred WHERE position = ?", (position,)).fetchone()
     return row is not None and row[0] == key_id
 
 
 def deferred_shreds(connection: sqlite3.Connection) -> frozenset[tuple[str, datetime.date]]:
-    """The days of institutions that wait to be forgotten."""
+    """Return the institutions and days whose destruction is deferred."""
     query = "SELECT institution, day FROM deferred WHERE institution IS NOT NULL"
     return frozenset((lei, datetime.date.fromisoformat(day)) for lei, day in each(connection, query))
 
 
 def lacking_soon(history: ContractHistory, ids: Collection[str], size: int) -> Iterator[CodedText]:
-    """What a person is told of contracts that were chosen for later, and are not among `ids`."""
+    """Yield a warning for each matching version scheduled for later that is not among `ids`."""
     for chosen in history.all:
         if chosen.since > size and chosen.contract is not None and chosen.contract not in ids:
             name = short_contract(chosen.contract)
@@ -185,7 +185,7 @@ def lacking_soon(history: ContractHistory, ids: Collection[str], size: int) -> I
 
 
 def lacking_if_decided(proposals: Proposals, ids: Collection[str]) -> Iterator[CodedText]:
-    """What a person is told of contracts that members vote on, and that are not among `ids`."""
+    """Yield a warning for each matching version under vote that is not among `ids`."""
     for proposal in proposals.open:
         if isinstance(proposal.act, ActivateContract) and proposal.act.contract not in ids:
             name = short_contract(proposal.act.contract)

@@ -1,9 +1,7 @@
-"""What a contract's sources must not hold, so that all nodes compute alike, whatever machine they run on.
+"""Lint the sources of matching versions for anything that could compute differently between nodes.
 
-    for finding in contract_findings("matching/1"): print(finding)
-
-Judged on the syntax tree, by the tests for the whole pure layer, and by a node at its start where its sources
-are not those that the tests have judged. A value that a rule cannot see through is judged by its name and
+The rules inspect the syntax tree. Tests run them on the whole pure layer; a node runs them at start-up if its
+sources differ from the tested ones. A value that a rule cannot resolve is assessed by its name and
 annotation.
 """
 
@@ -50,7 +48,7 @@ CHANGING_METHODS = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class SourceFault:
-    """Something that may differ from node to node. what: with what to do instead."""
+    """A source line that may compute differently between nodes. what: the fault and its remedy."""
 
     file: str
     line: int
@@ -65,7 +63,7 @@ Found = Iterator[tuple[int, str]]
 
 
 def is_judged(package: Path = PACKAGE) -> bool:
-    """Whether the sources are byte for byte those that the tests have judged."""
+    """Return whether the pure layer's sources are byte for byte those that the tests have checked."""
     return digest_of_sources(package) == JUDGED
 
 
@@ -79,7 +77,7 @@ def digest_of_sources(package: Path = PACKAGE) -> str:
 
 
 def contract_findings(*names: str, package: Path = PACKAGE) -> Iterator[SourceFault]:
-    """What breaks the rules in the sources of contracts ("matching/1") and in all they rest on."""
+    """Yield the determinism violations in matching versions ("matching/1") and all that they import."""
     for path in all_sources(names, package):
         file = path.relative_to(package.parent).as_posix()
         for line, what in findings(ast.parse(path.read_bytes()), is_contract="contracts" in path.parts):
@@ -87,13 +85,13 @@ def contract_findings(*names: str, package: Path = PACKAGE) -> Iterator[SourceFa
 
 
 def findings(tree: ast.Module, *, is_contract: bool) -> Found:
-    """What breaks the rules in one module. is_contract: it is not only built on, but one itself."""
+    """Yield one module's violations as (line, text). is_contract: also apply the stricter rules."""
     for rule in (*RULES, *(CONTRACT_RULES if is_contract else ())):
         yield from rule(tree)
 
 
 def imports(tree: ast.Module) -> Found:
-    """A closed list: what is not on it may look at the machine."""
+    """Report imports outside the allow-list, which could depend on the machine."""
     for node in _nodes(tree):
         if not isinstance(node, ast.Import | ast.ImportFrom):
             continue
@@ -106,7 +104,7 @@ def imports(tree: ast.Module) -> Found:
 
 
 def floats(tree: ast.Module) -> Found:
-    """Binary fractions round otherwise than people agreed to."""
+    """Report floats, which round differently from the agreed decimal rules."""
     for node in _nodes(tree):
         if isinstance(node, ast.Constant) and isinstance(node.value, float | complex):
             yield node.lineno, f"float {node.value}: write Decimal('{node.value}')"
@@ -115,7 +113,7 @@ def floats(tree: ast.Module) -> Found:
 
 
 def impure_calls(tree: ast.Module) -> Found:
-    """Clocks, files, addresses of objects, hashes that differ from process to process."""
+    """Report uses of clocks, files, object addresses and hashes that vary between processes."""
     for node in _nodes(tree):
         match node:
             case ast.Call(func=ast.Name(id=name)) if name in IMPURE_CALLS:
@@ -125,7 +123,7 @@ def impure_calls(tree: ast.Module) -> Found:
 
 
 def set_order(tree: ast.Module) -> Found:
-    """The order of a set differs from node to node."""
+    """Report iteration over a set, whose order varies between nodes."""
     sets = {name for found in _nodes(tree) for name in _set_names(found)}
     for found in _nodes(tree):
         for each in _iterated(found):
@@ -134,14 +132,14 @@ def set_order(tree: ast.Module) -> Found:
 
 
 def division(tree: ast.Module) -> Found:
-    """The quotient of two integers is a float; that of two Decimals has as many digits as the context."""
+    """Report the / operator: it gives a float for integers, and depends on the context for Decimals."""
     for node in _nodes(tree):
         if isinstance(node, ast.BinOp | ast.AugAssign) and isinstance(node.op, ast.Div):
             yield node.lineno, "divides with /: divide Decimals by a context's divide(), integers with //"
 
 
 def letter_case(tree: ast.Module) -> Found:
-    """Tables of Unicode differ between interpreters."""
+    """Report case conversions, because Unicode tables differ between interpreters."""
     for node in _nodes(tree):
         if (
             isinstance(node, ast.Call)
@@ -152,7 +150,7 @@ def letter_case(tree: ast.Module) -> Found:
 
 
 def shared_state(tree: ast.Module) -> Found:
-    """What one entry leaves in the process, another node's process does not have."""
+    """Report changes to module-level state, which other nodes' processes would not have."""
     shared = {name for node in tree.body for name in _assigned(node)}
     for node in _nodes(tree):
         match node:
@@ -166,7 +164,7 @@ def shared_state(tree: ast.Module) -> Found:
 
 
 def bounds(tree: ast.Module) -> Found:
-    """What an entry can cause must end: no loop without a condition, no function that calls itself."""
+    """Report unconditional loops and recursion, because matching an entry must terminate."""
     for node in _nodes(tree):
         match node:
             case ast.While(test=ast.Constant(value=value)) if value:

@@ -1,11 +1,8 @@
-"""What stands of trades that leaned on a destroyed day: statuses, and no figures.
+"""Preserve the statuses, without figures, of trades that depended on a destroyed day.
 
-Whoever judges the ledger anew cannot read that day. What later days said of it, matched, corrected, took back
-or repeated, it would judge otherwise than the nodes that could. So these say once more how it stood when the
-day is destroyed, sealed with the secrets of the later days, and every node compares it with its own.
-
-    left_of(connection, view, halves, changes, gone) -> by secret, what to say
-    as_it_stood(decision, entry, contract, stood) -> the decision, as those came to it who could read all
+A node that replays the ledger cannot read that day, so it would match later entries that refer to it
+differently. When a day is destroyed, nodes that could read it therefore publish how those entries were
+judged, encrypted with the later days' secrets. Every node compares that with its own results.
 """
 
 import sqlite3
@@ -53,7 +50,7 @@ _REFUSED = (
 
 
 class LoneSide(Canonical):
-    """A side of a trade whose other side was forgotten. agreed, stirred: as its record has it since."""
+    """The state flags of a trade side whose counterpart was on a destroyed day."""
 
     half: str
     agreed: bool
@@ -61,7 +58,7 @@ class LoneSide(Canonical):
 
 
 class ToldStatus(Canonical):
-    """What was told of a trade. terms: where the entry itself does not give them."""
+    """The id and status of a result reported for a trade. terms: only if the entry lacks them."""
 
     id: ResultId
     trade: str
@@ -70,7 +67,7 @@ class ToldStatus(Canonical):
 
 
 class EntryJudgement(Canonical):
-    """How an entry was judged. digest: as it is attested. refused: why, where it was."""
+    """The recorded outcome of an entry that depended on a destroyed day. refused: rules it broke."""
 
     position: Annotated[int, Field(ge=0)]
     digest: Digest
@@ -80,7 +77,7 @@ class EntryJudgement(Canonical):
 
 
 class EntryJudgements(Canonical):
-    """What an SP says of entries that were sealed with one secret; of none, where nothing leaned."""
+    """A provider's judgements of the entries under one day secret; empty if none was affected."""
 
     entries: Annotated[tuple[EntryJudgement, ...], Field(max_length=ITEMS_MAX)] = ()
 
@@ -89,7 +86,7 @@ ENTRY_JUDGEMENTS: TypeAdapter[EntryJudgements] = TypeAdapter(EntryJudgements)
 
 
 def in_entries(stood: Iterable[EntryJudgement]) -> Iterator[bytes]:
-    """What is said of entries, in as many plaintexts as it needs; one where there is nothing to say."""
+    """Serialize judgements into as many entry plaintexts as needed, and at least one."""
     said: list[EntryJudgement] = []
     size = 0
     for one in stood:
@@ -110,9 +107,9 @@ def left_of(
     changes: Mapping[str, Canonical | None],
     gone: Collection[bytes],
 ) -> dict[bytes, list[EntryJudgement]]:
-    """What there is to say, by the secret that seals it, when `halves` are forgotten by `changes`.
+    """Return, by day secret, the judgements to publish when `changes` erase the trade sides `halves`.
 
-    view: the state before. gone: the key ids of the day that is destroyed.
+    view: the state before. gone: the key ids of the destroyed day.
     """
     names: list[str | bytes] = [*gone, *(name for half in halves for name in _names_of(view, half))]
     rows = [row for row in said_table.dependent_entries(connection, names) if row[1] not in gone]
@@ -172,7 +169,7 @@ def _stood(
 
 
 def differing(connection: sqlite3.Connection, said: EntryJudgements) -> Iterator[int]:
-    """The positions of which somebody says something else than this node, which came to the same there."""
+    """Yield the positions where a judgement contradicts this node's, although the digests are equal."""
     for one in said.entries:
         if decided_table.has_digest(connection, one.position, one.digest):
             own = _stood(connection, one.position, one.digest, one.left)
@@ -187,7 +184,7 @@ def _is_otherwise(connection: sqlite3.Connection, left: LoneSide) -> bool:
 
 
 def as_it_stood(decision: Decision, entry: Entry, contract: str, stood: EntryJudgement) -> Decision:
-    """What a contract has come to without the destroyed day, mended by what is known of it."""
+    """Correct a decision made without a destroyed day to agree with the entry's published judgement."""
     first = next(iter(decision.outcomes), None)
     answered = first if isinstance(first, Receipt | Rejection) else None
     if isinstance(first, Rejection) and first.to is None:  # by nobody's word is that accepted
@@ -219,9 +216,9 @@ def as_it_stood(decision: Decision, entry: Entry, contract: str, stood: EntryJud
 def with_left(
     view: View, changes: dict[str, Canonical | None], left: Iterable[LoneSide], sides: tuple[str, str]
 ) -> dict[str, Canonical | None]:
-    """An entry's changes, and how sides stand alone whose other side is forgotten: as forgetting has it.
+    """Extend state changes so that sides whose counterpart was destroyed stand alone, as they did.
 
-    sides: the relationship that the word is of, and of no other.
+    sides: the relationship that the judgement belongs to; no other is changed.
     """
     book = Book(Working(lambda key: changes[key] if key in changes else view(key)))
     for one in left:

@@ -1,7 +1,7 @@
-"""What to do where a trade fits several of the other side's equally well, so that none is chosen.
+"""Advise a party whose trade fits several of the counterparty's equally well, so that none is paired.
 
-As a rule one side has corrected itself by a new message before the other has spoken, and both of its messages
-are about the same order. Then no common reference is missing: one of them is to be cancelled.
+Usually one party corrected itself with a new message before the other had sent anything, and both messages
+are for the same order. Then no shared reference is missing: one of the two must be cancelled.
 """
 
 from collections.abc import Iterable
@@ -18,7 +18,7 @@ _ORDERS = (LinkKind.CLIENT_ORDER.value, LinkKind.BROKER_ORDER.value)
 
 
 def with_equal_fits(working: Working, result: Result, answer: Answer) -> Answer:
-    """The answer with whose messages fit equally well in the place of their trades' ids, where that helps."""
+    """Name the competing messages, not trade ids, in an ambiguous-match answer if they share an order."""
     told = f"fits equally well: {', '.join(result.candidates)}{SEPARATOR}give a common reference"
     half = working.get(half_key(result.trade), Half)
     if half is None or told not in answer.text:

@@ -1,8 +1,8 @@
-"""The identity of a contract: a digest of the sources that decide what it says.
+"""Identify a matching version by a digest of the sources that determine its results.
 
-A version that a network may use is never changed, and neither is its id. The layout that it rests on may grow
-by fields that old messages lack: then its sources have another digest, and it goes by the one of the release
-that first had it. That it still decides as it did there, recorded ledgers show: tests/canonical/test_replay.
+A released version and its id never change. The layout that it uses may gain optional fields, which changes
+the digest; it then keeps the digest of the release that introduced it. Recorded ledgers prove that it still
+decides the same: tests/canonical/test_replay.
 """
 
 import hashlib
@@ -31,14 +31,14 @@ RELEASED = {
 
 @cache
 def contract_id(name: str) -> str:
-    """The name and the digest of contract `name` ("matching/1"). Raises ValueError where there is none."""
+    """Return "name:digest" for a matching version ("matching/1"). Raises ValueError if unknown."""
     return f"{name}:{RELEASED.get(name) or sources_digest(name)}"
 
 
 def sources_digest(name: str, package: Path = PACKAGE) -> str:
-    """The SHA-256 of a contract's sources and of all they rest on, as they are here.
+    """Return the SHA-256 of a matching version's current sources and all that they import.
 
-    package: where the canonical package lies. Raises ValueError where there is no such contract.
+    package: the folder of the canonical package. Raises ValueError for an unknown version.
     """
     digest = hashlib.sha256(f"yakujo contract {name}\n".encode())
     for path in contract_sources(name, package):
@@ -48,12 +48,12 @@ def sources_digest(name: str, package: Path = PACKAGE) -> str:
 
 
 def contract_sources(name: str, package: Path) -> list[Path]:
-    """The modules of the contract's version and those of the package that they import, directly or not."""
+    """Return a matching version's modules and all canonical modules that they import, transitively."""
     return all_sources([name], package)
 
 
 def all_sources(names: Iterable[str], package: Path) -> list[Path]:
-    """The same of several contracts together."""
+    """Return the modules of several matching versions and all that they import, transitively."""
     waiting: list[Path] = []
     for name in names:
         family, _, version = name.partition("/")
@@ -82,9 +82,9 @@ def _files_of(modules: Iterable[str], package: Path) -> Iterator[Path]:
 
 
 def imported_names(source: str) -> Iterator[str]:
-    """Every module that a source may import: "a.b", and "a.b.c" for each name that it takes from there.
+    """Yield every module that a source may import: "a.b", and "a.b.c" for each name taken from it.
 
-    Found by their form: a syntax tree takes thirty times as long, and each start of a node would wait for it.
+    Uses a regular expression: parsing takes thirty times as long, which would delay every node start.
     """
     for found in _IMPORT.finditer(source):
         names = [

@@ -1,4 +1,4 @@
-"""Which of a side's messages are in force, and whose place they have taken."""
+"""Find which of a party's messages are in force, and which messages they replaced."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -13,7 +13,7 @@ from node.history.by_reference import said_on_ledger
 def in_force_of(
     working: Working, author: Role, sides: tuple[str, str], reference: str
 ) -> Iterator[list[Source]]:
-    """What is in force of each trade that an author's messages with a reference have spoken of."""
+    """Yield, for each trade that a party's reference belongs to, that party's messages in force."""
     named = working.get(messages_key(relationship(*sides), author, reference), Messages)
     for record in named.messages if named is not None else ():
         half = working.get(half_key(record.half), Half)
@@ -23,7 +23,7 @@ def in_force_of(
 def in_its_place(
     connection: sqlite3.Connection, stated: list[Source], sides: tuple[str, str], reference: str
 ) -> str:
-    """Which of the messages in force has taken the place of another: the rest may be about other funds."""
+    """Return the reference of the message in `stated` that replaced `reference`; empty if none did."""
     found = (source.reference for source in stated if reference in _replaced(connection, source, sides))
     return next(found, "")
 

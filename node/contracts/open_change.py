@@ -1,4 +1,4 @@
-"""A change of an agreed trade that waits for the other side is told with all that is said meanwhile."""
+"""Attach a pending change request to results that are reported while it awaits the counterparty."""
 
 from canonical.contracts.facade import Change, asked_for, change_key
 from canonical.contracts.state import View
@@ -6,9 +6,9 @@ from canonical.result import AnyOutcome, Result, TradeStatus
 
 
 def with_open_change(view: View, outcome: AnyOutcome) -> AnyOutcome:
-    """A result with the change for which its trade waits, where something else was said meanwhile.
+    """Return a result with its trade's pending change request attached, if it lacks that.
 
-    Without that it would read as if the agreed trade differed.
+    Otherwise the result would read as if the agreed trade were mismatched.
     """
     if not isinstance(outcome, Result) or outcome.change is not None:
         return outcome

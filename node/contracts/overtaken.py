@@ -1,4 +1,4 @@
-"""Brings an outcome up to date that is sent late, so that no client ends with a status that is over."""
+"""Update an outcome that is sent late, so that no client is left with an obsolete status."""
 
 import sqlite3
 
@@ -11,9 +11,9 @@ _NAMING_ALL_FUNDS = (TradeStatus.MATCH_AGREED, TradeStatus.CANCELLED, TradeStatu
 
 
 def remaining_news(connection: sqlite3.Connection, view: View, outcome: AnyOutcome) -> AnyOutcome | None:
-    """Return what later results have not said of an outcome, with the trade's status as it is now.
+    """Return the part of an outcome that later results have not covered, with the current status.
 
-    None if they have said all of it. A result names only the funds that have changed.
+    None if they cover all of it. A result lists only the funds that have changed.
     """
     if isinstance(outcome, Receipt):
         return None if delivery_table.has_result_for(connection, outcome.sources[0].raw) else outcome
@@ -38,7 +38,7 @@ def remaining_news(connection: sqlite3.Connection, view: View, outcome: AnyOutco
 
 
 def latest_final(connection: sqlite3.Connection, view: View, result: Result) -> Result:
-    """Return the last final result that tells how a trade stands, from `result` on."""
+    """Return the last final result that gives a trade's state, from `result` on."""
     later = [one for one in _later_results(connection, view, result, provisional=False) if _tells_status(one)]
     return later[-1] if later else result
 

@@ -1,6 +1,6 @@
-"""The contracts' state: records read through a cache, changes written once for all entries of a batch.
+"""The matching state: records read through a cache, with changes written once per batch.
 
-Entries that follow each other often change the same records, as the two sides of a trade do.
+Consecutive entries often change the same records, as the two sides of a trade do.
 """
 
 import sqlite3
@@ -24,7 +24,7 @@ _PUT = (
 
 
 class Records:
-    """The records of one store. Used by the writer's thread alone."""
+    """Write-back cache of the matching's state records in one store. Writer thread only."""
 
     def __init__(self) -> None:
         self._recent: dict[str, Canonical | None] = {}
@@ -35,7 +35,7 @@ class Records:
         self._results: dict[int, Sequence[AnyOutcome]] = {}
 
     def get(self, connection: sqlite3.Connection, key: str) -> Canonical | None:
-        """The record at `key` as it is now, None where there is none."""
+        """Return the current record at `key`, including unwritten changes, or None."""
         if key in self._changed:
             return self._changed[key]
         if key in self._recent:
@@ -55,9 +55,9 @@ class Records:
     def change(
         self, changes: Mapping[str, Canonical | None], texts: Mapping[str, str | None] | None = None
     ) -> Mapping[str, str | None]:
-        """Records as they are from now on, None for those that are gone. texts: `texts_of` them, if known.
+        """Buffer changed records; None deletes one. texts: `texts_of` them, if already known.
 
-        Gives those that sides attest as they are stored. Lists change again and again before they are.
+        Return the attested records as JSON. Index records change often, so are serialized only when written.
         """
         texts = texts_of(changes) if texts is None else texts
         self._changed.update(changes)
@@ -65,7 +65,7 @@ class Records:
         return texts
 
     def write(self, connection: sqlite3.Connection) -> None:
-        """Write what has changed; before the transaction ends that archives what changed it."""
+        """Write the buffered changes, within the transaction that archives their entries."""
         rows = [
             (key, type(record).__name__, self._texts.get(key) or _text(record))
             for key, record in self._changed.items()
@@ -84,17 +84,17 @@ class Records:
         self._texts.clear()
 
     def hold_results(self, position: int, results: Sequence[AnyOutcome]) -> None:
-        """Hold ready what an entry led to, until its nodes have confirmed it."""
+        """Cache an entry's results until the parties' nodes have attested them."""
         self._results[position] = results
         if len(self._results) > RESULTS_MAX:
             del self._results[next(iter(self._results))]
 
     def take_results(self, position: int) -> Sequence[AnyOutcome] | None:
-        """The results of an entry, once; None where they are not held ready."""
+        """Remove and return an entry's cached results; None if they are not cached."""
         return self._results.pop(position, None)
 
     def forget(self) -> None:
-        """Hold nothing ready any more: somebody else has written to the store, or has not."""
+        """Clear all caches, after another process has written the store or changes were discarded."""
         for held in (self._recent, self._older, self._changed, self._written, self._texts, self._results):
             held.clear()
 
@@ -105,7 +105,7 @@ class Records:
 
 
 def texts_of(changes: Mapping[str, Canonical | None]) -> dict[str, str | None]:
-    """Those of some records that sides attest, as they are stored."""
+    """Serialize the changed records that attestations cover, which excludes index records."""
     return {key: _text(record) for key, record in changes.items() if not is_list(key)}
 
 

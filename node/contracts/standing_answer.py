@@ -1,7 +1,7 @@
-"""A message that is sent again hears what stands: the last word that its author has heard.
+"""Answer a resent message with the last status that was reported for it.
 
-Clients send again what they are not sure of, such as all messages of a day after their engine has restarted.
-The contract does nothing twice and says so. To a client that would read as the rejection of what is agreed.
+Clients resend when in doubt, such as a whole day's messages after an engine restart. The matching rejects
+these as duplicates, which a client would read as the rejection of an agreed trade.
 """
 
 import sqlite3
@@ -38,9 +38,9 @@ _ENDS = (AnswerStatus.CANCELLED, AnswerStatus.CANCEL_REFUSED, AnswerStatus.AMEND
 def standing_answer(
     connection: sqlite3.Connection, view: View, outcome: AnyOutcome, network: str
 ) -> Answer | None:
-    """What a message hears instead of `outcome`; None where that is not the rejection of a repetition.
+    """Return the current status to send instead of a duplicate rejection; None for other outcomes.
 
-    network: its id.
+    network: the network's id.
     """
     if not isinstance(outcome, Rejection) or outcome.to is None:
         return None

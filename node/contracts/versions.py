@@ -1,4 +1,4 @@
-"""The contracts that this node has, by id, and which of them judges the entry at a position."""
+"""The matching versions that this node has, and which one applies at a ledger position."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
@@ -15,7 +15,7 @@ from node.register.contract_history import ContractHistory
 
 @dataclass(frozen=True, slots=True)
 class Contract:
-    """A version of a contract: see canonical.contracts."""
+    """The id and entry points of one matching version: see canonical.contracts."""
 
     id: str
     apply: Callable[[View, Entry, RulesOn, str], Decision]
@@ -25,12 +25,12 @@ class Contract:
 
     @property
     def name(self) -> str:
-        """Its name, without the digest."""
+        """The version's name without its digest, such as "matching/1"."""
         return self.id.partition(":")[0]
 
 
 class Versions:
-    """Which contract judges what. contracts: those that this node has, by id."""
+    """Selects the matching version for a ledger position. contracts: those installed, by id."""
 
     def __init__(self, history: ContractHistory, contracts: Mapping[str, Contract]) -> None:
         self._history = history
@@ -39,13 +39,13 @@ class Versions:
 
     @property
     def ids(self) -> tuple[str, ...]:
-        """The ids of all that this node has and members can vote for, in order: no drafts."""
+        """The sorted ids of the installed versions that members can vote for, which excludes drafts."""
         return tuple(sorted(name for name, one in self._contracts.items() if one.name not in DRAFTS))
 
     def at(self, position: int) -> Contract | None:
-        """What judges the entry at a position; None where contracts are stopped, or this node lacks it.
+        """Return the matching version for a position; None if matching is stopped or it is missing.
 
-        The first one of a network is chosen by its name: votes alone name an id.
+        A network's first version is chosen by name; only votes give an id.
         """
         chosen = self._history.at(position).contract
         if chosen is None:
@@ -55,7 +55,7 @@ class Versions:
 
 @cache
 def installed_contracts() -> Mapping[str, Contract]:
-    """The contracts of this release, by id."""
+    """Return the matching versions of this release, by id."""
     found = (
         Contract(contract_id(name), apply, FORGET[name], HALVES_OF[name], REMINDING[name])
         for name, apply in CONTRACTS.items()

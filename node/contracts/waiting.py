@@ -1,4 +1,4 @@
-"""Whether a node decides what comes, or waits for a contract: as its store has it, for status and trace."""
+"""Report whether a node is matching or waits for a matching version, for status and trace."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -16,7 +16,7 @@ from node.store.alarms import active_alarms
 
 
 class NodeState(StrEnum):
-    """What a node does, in one word, for monitoring."""
+    """The state of a node in one word, for monitoring."""
 
     RUNNING = "running"
     NOT_RUNNING = "not_running"
@@ -25,9 +25,9 @@ class NodeState(StrEnum):
 
 
 class ContractWait(PrintedModel):
-    """What is not decided, and why. contract: the id that this node lacks; None where members stopped all.
+    """The reason why a node is not matching. contract: the version it lacks; None if members stopped it.
 
-    since: from which position on that contract judges, or nothing is decided. submissions: how many wait.
+    since: the ledger position from which that applies. submissions: how many wait.
     """
 
     contract: str | None
@@ -36,7 +36,7 @@ class ContractWait(PrintedModel):
 
     @property
     def text(self) -> str:
-        """What the node waits for, in words."""
+        """A sentence that describes what the node waits for."""
         if self.contract is None:
             return f"the members have stopped all matching: nothing is decided from entry {self.since} on"
         name = short_contract(self.contract)
@@ -44,7 +44,7 @@ class ContractWait(PrintedModel):
 
 
 def contract_wait(connection: sqlite3.Connection, history: ContractHistory, size: int) -> ContractWait | None:
-    """What a node with this store waits for, by its own last word; None where it decides what comes."""
+    """Return why the node is not matching, according to its stored alarms; None if it is matching."""
     raised = {alarm.key for alarm in active_alarms(connection)}
     count, first = connection.execute(
         "SELECT COUNT(key_id), MIN(position) FROM deferred WHERE key_id IS NOT NULL"
@@ -58,7 +58,7 @@ def contract_wait(connection: sqlite3.Connection, history: ContractHistory, size
 
 
 def state_of(waits: ContractWait | None, *, running: bool) -> NodeState:
-    """The state of a node in one word: what is missing beside it, first."""
+    """Return a node's state for monitoring; not running takes precedence over waiting."""
     if not running:
         return NodeState.NOT_RUNNING
     if waits is None:
@@ -67,7 +67,7 @@ def state_of(waits: ContractWait | None, *, running: bool) -> NodeState:
 
 
 def contract_findings(register: Register, size: int) -> Iterator[CodedText]:
-    """What a person is told of contracts that were chosen for later, or are voted on."""
+    """Yield warnings about scheduled or proposed matching versions that this node lacks."""
     later = any(chosen.since > size for chosen in register.contracts.all)
     if later or any(isinstance(proposal.act, ActivateContract) for proposal in register.proposals.open):
         installed = installed_contracts()  # else nobody need read the sources

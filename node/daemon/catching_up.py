@@ -1,4 +1,4 @@
-"""A node without clients: it applies what the ledger has, and ends."""
+"""Run a node without clients until it has applied the whole ledger, as `yakujo restore` does."""
 
 import asyncio
 from contextlib import AsyncExitStack
@@ -17,16 +17,16 @@ from node.store.store import STORE_FILE, Store
 
 
 def check_can_catch_up(settings: NodeSettings) -> None:
-    """Find out what would keep the node from it, before anything is changed. Raises what run_node raises."""
+    """Check the network file, keys and ports before anything is changed. Raises as run_node does."""
     load_network(settings.network_file)
     KeyRing.load(settings.keys_folder, protection(settings))
     check_server_ports(settings)
 
 
 async def catch_up(settings: NodeSettings, watcher: Watcher) -> Head:
-    """Apply all that the ledger has, without clients and without publishing; how far that is.
+    """Apply the whole ledger without serving clients or publishing, and return the new head.
 
-    watcher: told of each step. Raises what run_node raises.
+    watcher: is notified of each step. Raises as run_node does.
     """
     network = load_network(settings.network_file)
     ring = KeyRing.load(settings.keys_folder, protection(settings))

@@ -75,7 +75,7 @@ log = structlog.get_logger(__name__)
 
 
 async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: None) -> None:
-    """Run a node until cancelled; ends with the first error that is not for the outside to mend.
+    """Run a node until it is cancelled or hits an error that it cannot wait out.
 
     ready: called when the node is attached to the ledger and serves its clients.
     """
@@ -126,7 +126,7 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
 
 
 async def _begun(store: Store, settings: NodeSettings, network: Network) -> bool:
-    """Whether a store that was just opened is new. Raises NetworkError where it is of another network."""
+    """Check a newly opened store, and return whether it is empty. Raises NetworkError."""
     await store.write(lambda connection: note_exposed(connection, settings.clients))
     await store.write(lambda connection: check_network(connection, network))
     return (await store.write(head)).sequence == 0
@@ -141,13 +141,13 @@ def _keep_running(
 def _keep_page(
     group: asyncio.TaskGroup, page: PageChild, current: Callable[[], NodeSettings], store: Store
 ) -> None:
-    """Serve the page, and tell what keeps it from that."""
+    """Start the page's process, and the alarms about its port."""
     group.create_task(page.run(), name="page")
     group.create_task(watch_ports(current, store), name="ports")
 
 
 async def _written(store: Store) -> None:
-    """Once the store has worked off a job: a node that hangs does not come to it."""
+    """Return once the store has run a job, which a hung node never does."""
     with suppress(StoreFullError):  # it waits for room, which no restart brings
         await store.write(lambda _: None)
 
@@ -174,10 +174,10 @@ async def serve(
     desk: Desk | None = None,
     make_workers: MakeWorkers = workers_of,
 ) -> None:
-    """Build both directions and the links, and run their tasks.
+    """Build the inbound and outbound pipelines and the links, and run all their tasks.
 
-    make_links, make_handlers, make_workers, today, pace: the usual ones, except in tests. others: what else
-    changes with the settings. taken_over: told those of then. desk: takes what people do on the page.
+    make_links, make_handlers, make_workers, today, pace: replaced only in tests. others: further parts that a
+    reload changes. taken_over: called with reloaded settings. desk: handles users' actions.
     """
     to_publish, to_deliver, to_tell = asyncio.Event(), asyncio.Event(), asyncio.Event()
     changed = EventFanout(to_publish, to_deliver, to_tell)
@@ -209,7 +209,7 @@ async def serve(
 
 
 def _applying(replica: Replica, workers: Workers) -> Iterator[Named]:
-    """What applies the ledger, and works beside."""
+    """Yield the tasks that apply the ledger: the replica and its workers."""
     yield "replica", replica.run()
     yield from workers.tasks()
 
@@ -240,14 +240,14 @@ def _inbound(  # noqa: PLR0917 - what `serve` has made
 def _speaking(
     settings: NodeSettings, clients: Mapping[str, Client], handlers: Handlers
 ) -> Mapping[str, Client]:
-    """Who may say something here: with a page or an API, also those who act on trades there."""
+    """Return who may submit: the clients and, with a page or an API, the institutions' users."""
     if settings.page is None and settings.api is None:
         return clients
     return WithStaff(clients, lambda: handlers.register.now, settings.sp)
 
 
 def _acts(desk: Desk | None, inbound: Inbound, store: Store, queued: asyncio.Event) -> Iterator[Named]:
-    """What people do on the page."""
+    """Yield the task that handles users' actions."""
     if desk is not None:
         yield "acts", desk.run(inbound.receive, store, queued)
 
@@ -280,7 +280,7 @@ def _duties(  # noqa: PLR0917 - what `serve` has made
 def _doors(
     links: Mapping[str, Link], api: Api | None, others: Mapping[str, Changeable]
 ) -> dict[str, Changeable]:
-    """All that an operator's reload concerns, the clients' by the kind of their link."""
+    """Return the parts that a reload changes, with links keyed by their kind."""
     return {**others, **links, **({api.kind: api} if api else {})}
 
 
@@ -291,7 +291,7 @@ def _both_ways(
     caught_up: asyncio.Event,
     first: FirstReading,
 ) -> Iterator[Named]:
-    """What clients send, and what they are told. copies: in a shadow."""
+    """Yield the inbound, outbound and link tasks. copies: only in a shadow node."""
     yield "inbound", serving.inbound.run()
     yield "lost messages", _read_lost_again(serving, caught_up)
     yield "parts", serving.inbound.watch_parts()
@@ -305,13 +305,13 @@ def _both_ways(
 
 
 async def _read_lost_again(serving: Serving, caught_up: asyncio.Event) -> None:
-    """What a restored store has lost on its way to the ledger is known once that is read."""
+    """Once the ledger is read, reprocess the messages that a restored store never published."""
     await caught_up.wait()
     serving.inbound.look()
 
 
 def _copies(settings: NodeSettings, network: Network, serving: Serving, store: Store) -> Intake | None:
-    """What a shadow is given in the place of its clients' messages."""
+    """Return a shadow node's intake of copied messages."""
     return Intake(serving, store, settings.data_folder) if network.shadow else None
 
 
@@ -330,7 +330,7 @@ def _parser(handlers: Handlers) -> Callable[[], Parser]:
 
 
 def _accepts(guarded: Attached | None) -> Callable[[], bool]:
-    """Tells whether there is room for what clients send."""
+    """Return a test for whether there is disk space for clients' messages."""
     gate = guarded.gate if guarded is not None else Gate()
     return lambda: gate.is_open
 
@@ -358,7 +358,7 @@ def _watches(
     serving: Serving,
     pace: Pace,
 ) -> tuple[Named, ...]:
-    """What looks whether all is as it should be."""
+    """Return the monitoring and nightly tasks."""
     register = handlers.register
 
     def current() -> NodeSettings:
@@ -388,7 +388,7 @@ def _operators(
     operating: Operating,
     first: FirstReading,
 ) -> Iterator[Named]:
-    """What they say, and what they see."""
+    """Yield the tasks for operators' commands and for the status heartbeat."""
 
     def connected() -> ConnectedSessions:
         return sessions_of(links, api.refused_logons() if api is not None else ())
@@ -403,19 +403,19 @@ def _operators(
 def _routes(
     guarded: Attached | None, handlers: Handlers, store: Store, caught_up: asyncio.Event
 ) -> Iterator[Named]:
-    """What keeps the connections between the members' nats-servers encrypted."""
+    """Yield the task that keeps the routes between the members' nats-servers encrypted."""
     if guarded is not None and guarded.routes is not None:
         yield "routes", guarded.routes.run(handlers.register, store, caught_up)
 
 
 class EventFanout(asyncio.Event):
-    """One event for whoever changes the store: it sets those of all loops that work the change off."""
+    """An event that sets several others, to wake every loop that processes a change of the store."""
 
     def __init__(self, *others: asyncio.Event) -> None:
         super().__init__()
         self._others = others
 
     def set(self) -> None:
-        """Wake all."""
+        """Set all the other events."""
         for other in self._others:
             other.set()

@@ -1,4 +1,4 @@
-"""What differs between the settings that are in effect and those in the files, in words for an operator."""
+"""Compare the settings in effect with those in the files, and describe the changes to an operator."""
 
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Literal
@@ -13,13 +13,13 @@ TAKEN_OVER = (
     "provider_bic",
     "ledger.route_tls",
     "page.",
-)  # of node.toml, while the node runs; "page." is all of it
+)  # the settings that reload without a restart; "page." is the whole section
 
 
 class Difference(PrintedModel):
-    """One thing that is otherwise. text: the same in a sentence.
+    """One change that a reload finds. text: its description in a sentence.
 
-    settings: the names of those that have changed. clients: who is served by it.
+    settings: the names of the changed settings. clients: the clients that it affects.
     """
 
     what: Literal["client", "person", "mapping", "file", "keys", "setting"]
@@ -32,7 +32,7 @@ class Difference(PrintedModel):
 
 
 def client_differences(before: Clients, after: Clients, waiting: Mapping[str, int]) -> Iterator[Difference]:
-    """Clients that come, change and go. waiting: how many answers wait for each."""
+    """Yield the added, changed and removed clients. waiting: the queued answers of each."""
     for name in sorted(before.keys() | after.keys()):
         if name not in after:
             text = f"client {name} is removed"
@@ -50,7 +50,7 @@ def client_differences(before: Clients, after: Clients, waiting: Mapping[str, in
 
 
 def people_differences(before: Entries, after: Entries) -> Iterator[Difference]:
-    """People who come, change and go."""
+    """Yield the added, changed and removed users."""
     for name in sorted(before.keys() | after.keys()):
         about = f"person {name}"
         if name not in before:
@@ -68,7 +68,7 @@ def people_differences(before: Entries, after: Entries) -> Iterator[Difference]:
 
 
 def mapping_differences(before: Clients, after: Clients) -> Iterator[Difference]:
-    """Mappings that say something else, also where that stands in a file that they build on."""
+    """Yield the changed mappings, including changes in the files that they extend."""
     users: dict[str, list[str]] = {}
     for name in sorted(before.keys() & after.keys()):
         had = before[name].mappings
@@ -80,7 +80,7 @@ def mapping_differences(before: Clients, after: Clients) -> Iterator[Difference]
 
 
 def file_differences(settings: NodeSettings, changed: Collection[str]) -> Iterator[Difference]:
-    """Certificates, passwords and other files that settings name. changed: those with other contents."""
+    """Yield the changes of certificates, passwords and other files. changed: the modified paths."""
     users: dict[str, list[str]] = {}
     for client in settings.clients:
         for file in map(str, files_named_in(client)):
@@ -102,7 +102,7 @@ def _changed_file(what: Literal["mapping", "file"], file: str, clients: list[str
 
 
 def key_differences(clients: Clients, institutions: Collection[str]) -> Iterator[Difference]:
-    """Clients that need more than a reload. institutions: whose keys the node has read at its start."""
+    """Yield the clients that need a restart, because their keys are not among those loaded at start."""
     for name, client in sorted(clients.items()):
         lei = client.settings.institution
         if lei not in institutions:
@@ -113,7 +113,7 @@ def key_differences(clients: Clients, institutions: Collection[str]) -> Iterator
 
 
 def setting_differences(before: NodeSettings, after: NodeSettings) -> Iterator[Difference]:
-    """Settings of node.toml. Most count only when the node is started again."""
+    """Yield the changed settings of node.toml. Most take effect only after a restart."""
     for name in _otherwise(before, after, {"clients"}):
         needs_restart = not name.startswith(TAKEN_OVER)
         text = f"{name} in node.toml has changed{': needs a restart' if needs_restart else ''}"
@@ -121,7 +121,7 @@ def setting_differences(before: NodeSettings, after: NodeSettings) -> Iterator[D
 
 
 def with_taken_over(before: NodeSettings, after: NodeSettings) -> NodeSettings:
-    """The settings in effect once a running node has taken over what it can."""
+    """Return the old settings, updated with those new values that need no restart."""
     ledger = before.ledger
     if isinstance(ledger, EmbeddedLedger) and isinstance(after.ledger, EmbeddedLedger):
         ledger = ledger.model_copy(update={"route_tls": after.ledger.route_tls})
@@ -131,7 +131,7 @@ def with_taken_over(before: NodeSettings, after: NodeSettings) -> NodeSettings:
 
 
 def _otherwise(before: Any, after: Any, without: Collection[str] = ()) -> Iterator[str]:
-    """The names of settings that differ, as "link.port"."""
+    """Yield the dotted names of the settings that differ, such as "link.port"."""
     had, has = (one.model_dump(mode="json", exclude=set(without)) for one in (before, after))
     yield from _names(had, has, "")
 

@@ -1,6 +1,6 @@
-"""What a node does by the clock: signs checkpoints, announces keys of coming days, ends waits, reminds.
+"""A node's periodic tasks: sign checkpoints, announce day keys, release overdue results, send reminders.
 
-Nothing here decides what the ledger means; it only says when this node speaks.
+Nothing here interprets the ledger; it only decides when this node publishes.
 """
 
 import asyncio
@@ -30,7 +30,7 @@ from node.store.archive_table import entries_archived
 from node.store.decided_table import waiting_for_the_other_side
 from node.store.store import Job, Result, Store
 
-AGAIN = 0.1  # of the pace, while a deadline is being told
+AGAIN = 0.1  # share of the usual interval while reminders are being sent
 ANNOUNCED_DAYS_MIN, ANNOUNCED_DAYS = 5, 10  # a node that is away over a long weekend misses none
 
 log = structlog.get_logger(__name__)
@@ -38,11 +38,10 @@ log = structlog.get_logger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Pace:
-    """How often a node does them, in seconds. clock: seconds that never go back, for waits. now: the time.
+    """The intervals of periodic tasks, in seconds. clock: monotonic, for waits. now: the wall clock.
 
-    stagger: from one member to the next, so that one node signs first and the others sign the same size.
-    away: how long the ledger may be silent at the start before clients are served without it; an election
-    takes less.
+    stagger: the delay between members, so that one signs first and the others sign the same size. away: how
+    long the ledger may be silent at start before clients are served without it; an election takes less.
     """
 
     look: float = 1.0
@@ -55,10 +54,10 @@ class Pace:
 
 
 class Duties:
-    """Begin once the node has caught up. today: the business day, now. queued: set for what is to publish.
+    """Runs a node's periodic tasks, most of them only once it has caught up with the ledger.
 
-    forget: has files beside the store forget a destroyed day. supervise: runs a named task, and restarts it
-    after a bug.
+    today: returns the business day. queued: set when there is something to publish. forget: purges a
+    destroyed day from files outside the store. supervise: runs a named task and restarts it after a bug.
     """
 
     def __init__(
@@ -93,7 +92,7 @@ class Duties:
         self._said_installed: tuple[str, ...] | None = None
 
     async def run(self) -> None:
-        """Do them until cancelled."""
+        """Run all periodic tasks until cancelled."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._supervise("uploads", self._expire_uploads), name="uploads")
             await self._caught_up.wait()
@@ -153,7 +152,7 @@ class Duties:
             await asyncio.sleep(self._pace.announce)
 
     def _say_what_is_installed(self, connection: sqlite3.Connection) -> None:
-        """Queue the ids of the contracts that this node has, where it has said something else, or nothing."""
+        """Queue the ids of this node's matching versions, unless they are already announced."""
         ids, register = self._handlers.deferral.versions.ids, self._handlers.register
         if ids in (register.installed.get(self._sp), self._said_installed) or not register.is_member(
             self._sp
@@ -165,9 +164,9 @@ class Duties:
         self._said_installed = ids
 
     async def _destroy_keys(self) -> None:
-        """Destroy the keys of days that institutions have ordered to be, after the act's transaction.
+        """Destroy the day keys that institutions have ordered destroyed, after the act is committed.
 
-        Looked for anew at each turn, so that a crash in between leaves none.
+        Each round checks all orders again, so that a crash leaves no key behind.
         """
         while True:
             for lei, days in tuple(
@@ -179,8 +178,8 @@ class Duties:
             await asyncio.sleep(self._pace.look)
 
     async def _destroy(self, lei: str, day: datetime.date) -> None:
-        """Destroy the key of a day, once the store's log does not hold any more what was purged of it."""
-        if (lei, day) in await self._store.write(deferred_shreds):  # what waits is still to be opened by it
+        """Destroy a day's key, once the store's WAL no longer holds the purged data."""
+        if (lei, day) in await self._store.write(deferred_shreds):  # deferred entries still need the key
             return
         if await self._store.empty_log():  # else at the next turn: somebody reads an older state
             await asyncio.to_thread(self._forget)
@@ -194,7 +193,7 @@ class Duties:
             await self._write(self._release_overdue)
 
     async def _remind(self) -> None:
-        """Have what is open told once a deadline has passed; sooner again while there is something to say."""
+        """Send reminders of open trades after a deadline, and poll faster while any remain."""
         while True:
             has_said = await self._write(self._reminders.look)
             await asyncio.sleep(self._pace.look * (AGAIN if has_said else 1))
@@ -210,7 +209,7 @@ class Duties:
         tell_silent_custodians(connection, self._pace.now())
 
     async def _write(self, job: Job[Result]) -> Result:
-        """What a job returns; those who pass on what it has written are woken where there is anything."""
+        """Run a store job, and wake the publisher and deliveries if it wrote anything."""
         result, has_written = await self._store.write(partial(_noticed, job=job))
         if has_written:
             self._queued.set()

@@ -1,8 +1,7 @@
-"""Clients are served once the node has read the ledger as far as it went at the start.
+"""Hold clients back until the node has read the ledger up to its head at start.
 
-Until then nobody knows whether another node runs in the place of this one, which would never hear of what
-this one takes. A ledger that does not answer keeps no client out: they are served until it is back and has
-more than this node has read.
+Until then another node may be running in this one's place, and would never learn what this one accepts. An
+unreachable ledger keeps no client out: clients are served until it returns with unread blocks.
 """
 
 import asyncio
@@ -23,9 +22,9 @@ log = structlog.get_logger(__name__)
 
 
 class FirstReading:
-    """Lets clients in and out.
+    """Tracks the ledger replay after a start, and decides when clients are served.
 
-    began: the last block that was read before the start. away_seconds: how long the ledger is silent before
+    began: the last block read before the start. away_seconds: how long the ledger may be silent before
     clients are served without it.
     """
 
@@ -43,7 +42,7 @@ class FirstReading:
         return self._serves.is_set()
 
     def now(self) -> LedgerReading | None:
-        """How far it is; None once all is read, or clients are served while nothing is known to be read."""
+        """Return the replay's progress; None if done, or if clients are served with no known backlog."""
         if self._replica.caught_up.is_set() or (self.serves and self._last == self._began):
             return None
         done, total = self._reached - self._began, self._last - self._began
@@ -54,7 +53,7 @@ class FirstReading:
         return max(self._replica.reached, self._began)
 
     async def run(self) -> None:
-        """Look at the ledger until it is read."""
+        """Poll the ledger's head until the node has caught up."""
         loop, caught_up = asyncio.get_running_loop(), self._replica.caught_up
         answered = loop.time()
         while not caught_up.is_set():
@@ -73,7 +72,7 @@ class FirstReading:
             notify("STATUS=all of the ledger is read")
 
     async def serving(self, serve: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        """Run what serves clients whenever they are served, until cancelled."""
+        """Run a task whenever clients are served, and cancel it while they must wait."""
         while True:
             await self._serves.wait()
             async with asyncio.TaskGroup() as group:
@@ -82,11 +81,11 @@ class FirstReading:
                 running.cancel()
 
     async def served(self) -> None:
-        """Return when clients are served."""
+        """Wait until clients are served."""
         await self._serves.wait()
 
     def _answers(self, last: int) -> None:
-        """The ledger goes as far as `last`."""
+        """Record the ledger's head, and hold clients back if it has unread blocks."""
         if last <= self._reached:
             return
         self._last = last

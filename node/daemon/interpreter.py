@@ -1,7 +1,7 @@
-"""Whether the Python that runs this node is a slow one, by how it was built and how long some work takes.
+"""Detect an unoptimised build of Python, from its build options and a short benchmark.
 
-SQLite does a piece of its own beside it. Its code is a machine's that reads instructions, as Python's is, and
-comes compiled. So a processor that is slow or busy slows both alike.
+The benchmark is measured against SQLite's bytecode interpreter, so that a slow or busy processor affects both
+alike.
 """
 
 import sqlite3
@@ -23,7 +23,7 @@ WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < 1500) S
 
 
 class Interpreter(NamedTuple):
-    """A Python. ratio: processor time of the piece of work, SQLite's being 1."""
+    """A Python build and its speed. ratio: the benchmark's CPU time relative to SQLite's."""
 
     release: str
     prefix: str
@@ -32,7 +32,7 @@ class Interpreter(NamedTuple):
 
     @property
     def is_slow(self) -> bool:
-        """Whether another build of it would be much faster."""
+        """Whether an optimised build would be much faster."""
         is_optimised = "--enable-optimizations" in self.options or self.prefix == _DISTRIBUTIONS
         return self.ratio > SLOW_RATIO and not is_optimised
 
@@ -49,7 +49,7 @@ class _Fund:
 
 
 def this_interpreter() -> Interpreter:
-    """The one that runs this program; takes some 50 ms."""
+    """Describe and benchmark the running Python, which takes about 50 ms."""
     return Interpreter(
         release=sys.version.partition(" ")[0],
         prefix=sys.base_prefix,
@@ -59,7 +59,7 @@ def this_interpreter() -> Interpreter:
 
 
 def _ratio() -> float:
-    """By the quickest of several turns: whatever else runs makes some of them slower."""
+    """Compare the fastest of several runs, since other load slows some of them."""
     with closing(sqlite3.connect(":memory:")) as connection:
         turns = [
             (_seconds(_work), _seconds(lambda: connection.execute(_COUNTING).fetchone()))
@@ -75,6 +75,6 @@ def _seconds(work: Callable[[], object]) -> float:
 
 
 def _work() -> int:
-    """Much as a node does: objects made, asked, compared and sorted."""
+    """Do work like a node's: create, call, compare and sort objects."""
     funds = [_Fund(number % 7 + 1, number % 11) for number in range(1_500)]
     return len(sorted(fund.price for fund in funds if fund.gross() % 3))

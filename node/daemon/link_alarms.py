@@ -1,4 +1,4 @@
-"""Tells a person in time what would keep a client out, such as a certificate that ends."""
+"""Raise alarms for link problems that would lock a client out, such as an expiring certificate."""
 
 import asyncio
 from collections.abc import Mapping
@@ -16,7 +16,7 @@ _ABOUT = "link/"
 
 
 async def watch_links(links: Mapping[str, Link], store: Store) -> None:
-    """Look regularly, also after what is over."""
+    """Check the links periodically, raising and clearing their alarms, until cancelled."""
     pause = SOON_SECONDS
     while True:
         watched = [link for link in links.values() if isinstance(link, WatchedLink)]
@@ -31,7 +31,7 @@ async def watch_links(links: Mapping[str, Link], store: Store) -> None:
 
 
 async def _pause(links: Mapping[str, Link], seconds: float) -> None:
-    """Wait so long, or until a link has a fault of which a person should hear at once."""
+    """Sleep this long, or until a link reports an urgent problem."""
     loop = asyncio.get_running_loop()
     end = loop.time() + seconds
     await asyncio.sleep(min(seconds, NEWS_SECONDS))

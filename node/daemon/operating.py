@@ -1,7 +1,6 @@
-"""What an operator has the running node do: read its settings again, and look after clients' sessions.
+"""Operators' commands to a running node: reload, redeliver, retry, dismiss, and session control.
 
-operate(settings, Order(...))     in a command: what became of it
-operating_on(...).run()           in the node
+The CLI sends them with `operate`, and `Operating` carries them out in the node.
 """
 
 import asyncio
@@ -38,13 +37,13 @@ KEPT = 20
 
 
 class NotOperatedError(YakujoError):
-    """No node runs that could do it."""
+    """An operator's command cannot be carried out because no node is running."""
 
 
 class Order(BaseModel):
-    """word: one of the constants above, or what a link does with a client's session.
+    """An operator's command to the node. word: a constant of this module, or a link's session command.
 
-    number: for those that need one; of deliveries the time since when, in microseconds since 1970.
+    number: its argument, if any; for redelivery the start time, in microseconds since 1970.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -56,7 +55,7 @@ class Order(BaseModel):
 
 
 def operate(settings: NodeSettings, order: Order) -> Outcome:
-    """Have the running node do it. Raises NotOperatedError, NoAnswerError."""
+    """Send a command to the running node and return the result. Raises NotOperatedError, NoAnswerError."""
     if not is_running(settings.data_folder):
         raise NotOperatedError(
             f"no node runs on {settings.data_folder}: start it with `yakujo run`, which reads all files"
@@ -74,23 +73,20 @@ def operating_on(
     *,
     replica: Replica,
 ) -> "Operating":
-    """Who does it in the node. changed: set when deliveries have grown. taken_over: see Reloading."""
+    """Build the node's command handler. changed: set on new deliveries. taken_over: see Reloading."""
     reloading = Reloading(settings, serving, handlers.register, ring, taken_over)
     retrying = Retrying(serving, handlers, replica, changed)
     return Operating(settings, reloading, serving, Redelivery(serving.store, changed), retrying)
 
 
 def read_again(settings: NodeSettings) -> None:
-    """The same for SIGHUP: have this node read its settings again as soon as it can."""
+    """Ask the node to reload its settings without waiting for the result, as on SIGHUP."""
     with suppress(FileNotFoundError):  # it has not even a data folder yet, and will read them
         tell(settings.data_folder, Order(word=READ_AGAIN).model_dump_json().encode())
 
 
 class Operating:
-    """Does it in the node.
-
-    last: what was done since its start, the newest first.
-    """
+    """Carries out operators' commands in the node. last: the recent results, newest first."""
 
     def __init__(
         self,
@@ -108,7 +104,7 @@ class Operating:
         self._retrying = retrying
 
     async def run(self) -> None:
-        """Retry what is set aside, and do what is asked until cancelled."""
+        """Retry the work that was set aside, and handle commands until cancelled."""
         await self._reloading.begin()
         orders = answer_all(self._folder, self._answer)
         await run_together((("orders", orders), ("retries", self._retrying.run_once())))
@@ -159,14 +155,14 @@ class Operating:
 
 
 class Redelivery:
-    """Queues deliveries once more."""
+    """Queues past deliveries to be sent to a client again."""
 
     def __init__(self, store: Store, changed: asyncio.Event) -> None:
         self._store = store
         self._changed = changed
 
     async def queue(self, order: Order, *, as_new: bool) -> int:
-        """How many they are. as_new: see queue_again."""
+        """Requeue the deliveries that a command selects, and count them. as_new: see queue_again."""
         which = order.client, order.number, order.reference
         count = await self._store.write(lambda connection: queue_again(connection, *which, as_new=as_new))
         self._changed.set()

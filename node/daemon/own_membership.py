@@ -1,8 +1,8 @@
-"""Whether a node is what its settings say, as of the ledger: member, key, delegations, clients.
+"""Check a node's membership, signing key, delegations and clients against the ledger.
 
-The network file says how things stood at the founding. What has changed since is known once a node has caught
-up; before, only what can never be right is refused (node.daemon.startup). Other members and institutions may
-change it at any time, and must not be able to stop a node by it: a person is told, and the rest goes on.
+The network file describes only the founding, and later changes are known once the node has caught up. Before
+that, only what can never be right is rejected (node.daemon.startup). Others can change the network at any
+time and must not be able to stop a node, so a mismatch only raises an alarm.
 """
 
 import asyncio
@@ -30,9 +30,9 @@ async def watch_membership(
     store: Store,
     caught_up: asyncio.Event,
 ) -> None:
-    """Look once the node has caught up, and regularly. Raises SettingsError for a wrong key at the start.
+    """Check the membership after catching up, and periodically. Raises SettingsError for a wrong key.
 
-    current: the settings, with the clients of the moment.
+    That error is raised only at the first check. current: returns the settings in effect.
     """
     settings = current()
     key = BlockKey(settings.sp, register, ring.signing)
@@ -46,7 +46,7 @@ async def watch_membership(
 def membership_faults(
     settings: NodeSettings, register: Register, keys: NodeKeys, key: BlockKey
 ) -> Mapping[str, str]:
-    """What is not as the ledger has it, by what it is about, each with what to do."""
+    """Return the mismatches between this node and the ledger, by subject, each with its remedy."""
     return dict(_faults(settings, register, keys, key))
 
 
@@ -94,6 +94,6 @@ def _tell(
     keys: NodeKeys,
     key: BlockKey,
 ) -> None:
-    """Raise an alarm for each fault, and end those that are over."""
+    """Raise an alarm for each problem, and clear those that are resolved."""
     found = {f"{_ABOUT}{about}": text for about, text in _faults(settings, register, keys, key)}
     tell_alarms(connection, _ABOUT, found)

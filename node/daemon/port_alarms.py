@@ -1,4 +1,4 @@
-"""Tells a person what keeps the page and the metrics from being served: the node runs without them."""
+"""Raise alarms when the page or the metrics cannot be served. The node keeps running without them."""
 
 import asyncio
 from collections.abc import Callable, Iterator
@@ -21,18 +21,18 @@ _ABOUT = "port/"
 
 
 async def watch_ports(current: Callable[[], NodeSettings], store: Store) -> None:
-    """Look regularly, also after what is over. current: the settings in effect."""
+    """Check the page and metrics periodically, raising and clearing alarms. current: the settings."""
     pause = SOON_SECONDS
     while True:
         found = await asyncio.to_thread(_unserved, current())
-        with suppress(StoreFullError):  # the next look tells it
+        with suppress(StoreFullError):  # the next check reports it
             await store.write(partial(tell_alarms, about=_ABOUT, found=found))
         await asyncio.sleep(pause)
         pause = LOOK_SECONDS
 
 
 def _unserved(settings: NodeSettings) -> dict[str, CodedText]:
-    """Why the page or the metrics cannot be had, by what to tell it as."""
+    """Return the alarms about the page and the metrics, by alarm key."""
     found = {name: why for name, port in optional_ports(settings).items() if (why := _held(port))}
     if settings.page is not None and (faults := list(page_faults(settings.page))):
         found["page"] = "; ".join(faults)
@@ -40,13 +40,13 @@ def _unserved(settings: NodeSettings) -> dict[str, CodedText]:
 
 
 def _held(port: ListeningPort) -> str:
-    """Why the node cannot listen there; empty where it does, or will."""
+    """Return why the node cannot listen on a port; empty if it does or can."""
     why = port.why_taken()
     return why if why and port.port not in set(_own_ports()) else ""
 
 
 def _own_ports() -> Iterator[int]:
-    """Where this process and those that it has started listen."""
+    """Yield the ports on which this process and its children listen."""
     own = psutil.Process()
     for process in (own, *own.children(recursive=True)):
         with suppress(psutil.Error):  # it ends at this moment

@@ -1,7 +1,4 @@
-"""The ports that a node listens on, and which of them other programs have.
-
-check_ports(settings)      when the node starts: PortTakenError where it could not run without one
-"""
+"""List the ports that a node listens on, and check that no other program holds them."""
 
 import errno
 import socket
@@ -19,7 +16,7 @@ from node.setup.settings import EmbeddedLedger, NodeSettings
 
 
 class PortTakenError(YakujoError):
-    """Another program has a port of this node's."""
+    """Another program holds a port that this node needs."""
 
     exit_code = TRY_AGAIN
 
@@ -31,7 +28,7 @@ _REMEDIES = {
 
 
 class ListeningPort(NamedTuple):
-    """setting: where it is set. is_needed: whether the node ends where it cannot have it at its start."""
+    """A port of the node. setting: where it is configured. is_needed: the node cannot start without it."""
 
     host: str
     port: int
@@ -39,7 +36,7 @@ class ListeningPort(NamedTuple):
     is_needed: bool = True
 
     def why_taken(self) -> str:
-        """What is wrong and what to do; empty where the node can listen there."""
+        """Try to bind the port, and return the problem and its remedy; empty if it is free."""
         family = socket.AF_INET6 if ":" in self.host else socket.AF_INET
         with suppress(OSError), socket.socket(family) as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -53,7 +50,7 @@ class ListeningPort(NamedTuple):
 
 
 def ports_of(settings: NodeSettings) -> Iterator[ListeningPort]:
-    """All of them; one that several clients share stands there several times."""
+    """Yield all ports that a node listens on. One that clients share is yielded for each of them."""
     if isinstance(settings.ledger, EmbeddedLedger):
         yield from server_ports(settings.ledger)
     for client in settings.clients:
@@ -67,7 +64,7 @@ def ports_of(settings: NodeSettings) -> Iterator[ListeningPort]:
 
 
 def optional_ports(settings: NodeSettings) -> dict[str, ListeningPort]:
-    """Those that the node goes on without, by their sections of node.toml: trades matter more."""
+    """Return the page's and the metrics' ports by section name. The node can run without them."""
     sections = {"page": settings.page, "metrics": settings.metrics}
     return {
         name: ListeningPort(served.host, served.port, f"port under [{name}]", is_needed=False)
@@ -77,7 +74,7 @@ def optional_ports(settings: NodeSettings) -> dict[str, ListeningPort]:
 
 
 def server_ports(ledger: EmbeddedLedger) -> Iterator[ListeningPort]:
-    """Those of the node's own nats-server."""
+    """Yield the ports of the node's embedded nats-server."""
     yield ListeningPort("127.0.0.1", ledger.client_port, "client_port under [ledger]")
     yield ListeningPort("127.0.0.1", ledger.monitor_port, "monitor_port under [ledger]")
     if ledger.routes:
@@ -85,24 +82,24 @@ def server_ports(ledger: EmbeddedLedger) -> Iterator[ListeningPort]:
 
 
 def has_old_server(settings: NodeSettings) -> bool:
-    """Whether the nats-server of a run that was killed still works: the next run ends it."""
+    """Return whether a killed node's nats-server is still running. The next start stops it."""
     config = server_folder(settings) / "nats.conf"
     return outlives(config.with_suffix(".pid"), str(config))
 
 
 def check_ports(settings: NodeSettings) -> None:
-    """Raise PortTakenError with all that the node cannot run without and other programs have."""
+    """Raise PortTakenError, naming each required port that another program holds."""
     _check(port for port in _not_own(settings) if port.is_needed)
 
 
 def check_server_ports(settings: NodeSettings) -> None:
-    """The same for those of the node's own nats-server alone."""
+    """Raise PortTakenError if another program holds a port of the embedded nats-server."""
     servers = set(server_ports(settings.ledger)) if isinstance(settings.ledger, EmbeddedLedger) else set()
     _check(port for port in _not_own(settings) if port in servers)
 
 
 def _not_own(settings: NodeSettings) -> Iterator[ListeningPort]:
-    """The ports that must be free: what is left of a node that was killed is ended when it starts."""
+    """Yield the ports that must be free, except an orphaned nats-server's, which is stopped at start."""
     own = set(server_ports(settings.ledger)) if isinstance(settings.ledger, EmbeddedLedger) else set()
     free = own if own and has_old_server(settings) else set()
     return (port for port in ports_of(settings) if port not in free)
@@ -114,7 +111,7 @@ def _check(needed: Iterable[ListeningPort]) -> None:
 
 
 def _program_at(port: int) -> str:
-    """What listens at a port of this machine, as far as this user may know it."""
+    """Name the process that listens on a port, if this user may see it."""
     try:
         connections = psutil.net_connections("tcp")
         found = next(one.pid for one in connections if one.pid and one.laddr and one.laddr.port == port)

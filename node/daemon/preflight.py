@@ -1,6 +1,6 @@
-"""What would keep a node from running, or from serving its clients, found before it is started.
+"""The checks of `yakujo check`: find what would keep a node from running or from serving its clients.
 
-Each part is checked as far as those before it allow, and nothing is changed: no folder made, no port kept.
+Each part is checked as far as the earlier ones allow. Nothing is changed: no folder is made, no port kept.
 """
 
 import os
@@ -64,7 +64,7 @@ SQLITE_MIN = (3, 37, 0)  # the first with STRICT tables
 
 
 class Verdict(StrEnum):
-    """error: the node will not run, or not serve a client. warning: it will, and yet."""
+    """The result of a preflight check. error: the node will not run or will not serve a client."""
 
     OK = "ok"
     WARNING = "warning"
@@ -72,7 +72,7 @@ class Verdict(StrEnum):
 
 
 class Check(PrintedModel):
-    """One thing that was looked at. text: what is there, or what is wrong and what to do."""
+    """The result of one preflight check. text: what was found, or the problem and its remedy."""
 
     subject: str
     verdict: Verdict
@@ -80,7 +80,7 @@ class Check(PrintedModel):
 
 
 async def checks_of(settings: NodeSettings) -> list[Check]:
-    """Everything about a node that can be told beforehand."""
+    """Run all checks that are possible before a node starts."""
     checks = [
         _python(this_interpreter()),
         _sqlite(sqlite3.sqlite_version_info),
@@ -119,7 +119,7 @@ async def checks_of(settings: NodeSettings) -> list[Check]:
 
 
 def _able(subject: str, found: Iterator[Check]) -> Iterator[Check]:
-    """What was found, up to a file or folder that this user may not look at: the other checks go on."""
+    """Yield the checks, and turn an inaccessible file into an error so that the others go on."""
     try:
         yield from found
     except OSError as error:
@@ -143,7 +143,6 @@ def _error(subject: str, error: object) -> Check:
 
 
 def _python(found: Interpreter) -> Check:
-    """The Python that runs this program."""
     if found.is_slow:
         text = (
             f"Python {found.release} in {found.prefix} was compiled without optimisation: a node takes a "
@@ -154,7 +153,6 @@ def _python(found: Interpreter) -> Check:
 
 
 def _sqlite(release: tuple[int, ...]) -> Check:
-    """The SQLite that this Python uses."""
     shown = f"SQLite {'.'.join(map(str, release))}"
     if release < SQLITE_MIN:
         needed = ".".join(map(str, SQLITE_MIN))
@@ -171,7 +169,7 @@ def _sqlite(release: tuple[int, ...]) -> Check:
 
 
 def enough_processors(settings: NodeSettings, there: int) -> Check:
-    """Whether all that work for the node can do so at once."""
+    """Check that the machine's processors (`there`) suffice for the node's processes."""
     usual = usual_processes(there)
     if (wanted := settings.processes_here) > max(usual, there):
         text = f"{wanted} work for the node, and this machine has {there} processors for them"
@@ -180,7 +178,7 @@ def enough_processors(settings: NodeSettings, there: int) -> Check:
 
 
 def _network(network: Network) -> Iterator[Check]:
-    """Whether its names are those of each other."""
+    """Check the references between the network's members, institutions and relationships."""
     for broker, investor in network.rules:
         if unknown := [lei for lei in (broker, investor) if lei not in network.by_lei]:
             yield _error(
@@ -231,7 +229,7 @@ def _keys(settings: NodeSettings, register: Register) -> Iterator[Check]:
 
 
 def _without_secret(settings: NodeSettings) -> list[Check]:
-    """That there is no secret of the members' nats-servers, or that it cannot be looked at."""
+    """Return an error if the cluster secret is missing or inaccessible."""
     if not isinstance(settings.ledger, EmbeddedLedger):
         return []
     path = settings.ledger.cluster_secret_file
@@ -271,7 +269,7 @@ async def _ledger(settings: NodeSettings, network: Network) -> list[Check]:
 
 
 def _routes(settings: NodeSettings, network: Network, server: ServerSettings) -> Iterator[Check]:
-    """How the members' nats-servers talk to one another."""
+    """Check the routes between the members' nats-servers."""
     if fault := route_file_fault(server):
         yield (_error if is_running(settings.data_folder) else _warning)("routes", fault)
     if server.cluster_host in LOOPBACK and not LOOPBACK.issuperset(hosts_of(server)):
@@ -347,14 +345,14 @@ def _link(client: ClientSettings, *, is_served: bool) -> Iterator[Check]:
 
 
 def folder_faults(link: LinkSettings) -> Iterator[str]:
-    """What keeps this user from a client's folders."""
+    """Yield the reasons why this OS user cannot use a link's folders."""
     for folder in link.folders:
         if fault := _unusable(folder, "the client's files must have a folder"):
             yield fault
 
 
 def _unusable(folder: Path, needed: str) -> str:
-    """Why this user cannot keep files in a folder, which may not be there yet; empty where all is well."""
+    """Return why this user cannot store files in a folder, which may not exist yet; else empty."""
     existing = next(path for path in (folder, *folder.parents) if path.exists())
     shown = normpath(existing)
     if not existing.is_dir():
@@ -417,7 +415,7 @@ def _times(settings: NodeSettings) -> Iterator[Check]:
 
 
 def _names(settings: NodeSettings) -> Iterator[Check]:
-    """Files of clients and people that the node passes over, and paths that only a shell understands."""
+    """Warn of client and user files that the node ignores, and of unexpanded ~ or $ in paths."""
     if settings.file is not None:
         own = settings.file.parent
         for path in {path for part in (settings, *settings.clients) for path in paths_named_in(part)}:
@@ -431,7 +429,7 @@ def _names(settings: NodeSettings) -> Iterator[Check]:
 
 
 def elsewhere(settings: NodeSettings) -> Iterator[Check]:
-    """Whether what leaves the node's folder can do so: old days, and metrics for a collector."""
+    """Check the folder for archived days and the settings of the telemetry collector."""
     if settings.old_days is not None:
         folder = settings.old_days.folder
         if folder.is_dir() and os.access(folder, os.W_OK | os.X_OK):

@@ -1,4 +1,4 @@
-"""The node as a process: signals, readiness, and one clear line about why it ended."""
+"""Run the node as a process: signals, readiness, the exit code, and a log line on why it stopped."""
 
 import asyncio
 import os
@@ -28,7 +28,7 @@ log = structlog.get_logger(__name__)
 
 
 def serve(settings: NodeSettings) -> int:
-    """Run a node until it is told to end, or ends by itself; the process's exit code."""
+    """Run a node until a signal or an error stops it, and return the process's exit code."""
     heed_cancellation()
     try:
         asyncio.run(_until_told(settings))

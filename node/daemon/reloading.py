@@ -1,10 +1,7 @@
-"""Takes over what the settings' files say while the node runs: all of it, or nothing where one is wrong.
+"""Reload the settings files while the node runs: all of them, or none if one has an error.
 
-    await reloading.look()      what a reload would do
-    await reloading.reload()    the same, done
-
-The exception is a person whose file is gone: no mistake elsewhere keeps that person signed in.
-Nothing of it is kept but the files themselves: a node that ends in the middle reads them when it starts.
+The exception is a user whose file is gone, who is signed out despite errors elsewhere. The files are the only
+state: a node that stops in the middle of a reload reads them at its next start.
 """
 
 import asyncio
@@ -49,7 +46,7 @@ log = structlog.get_logger(__name__)
 
 
 class Outcome(PrintedModel):
-    """What an operator's order came to, in sentences. changes: of a reload, the same for programs."""
+    """The result of an operator's command, in sentences. changes: a reload's changes, for programs."""
 
     done: tuple[str, ...] = ()
     refused: tuple[str, ...] = ()
@@ -58,7 +55,7 @@ class Outcome(PrintedModel):
 
 @dataclass(frozen=True, slots=True)
 class _Read:
-    """What the files say. settings: None where they cannot be read. files: the digest of each."""
+    """The parsed settings files. settings: None if unreadable. files: the digest of each."""
 
     settings: NodeSettings | None
     clients: Clients
@@ -68,9 +65,9 @@ class _Read:
 
 
 class Reloading:
-    """settings: those in effect, with the clients of the start. register: the network as acts have made it.
+    """Validates changed settings files and applies them to the running node.
 
-    taken_over: called with the settings that are in effect from then on.
+    settings: those at start. register: the network state. taken_over: called with the new settings.
     """
 
     def __init__(
@@ -91,7 +88,7 @@ class Reloading:
         self._turn = asyncio.Lock()
 
     async def begin(self) -> None:
-        """Note which files are in effect: those that still say what the node has been started with."""
+        """Record which files are in effect: those unchanged since the node read them."""
         if self._settings.file is not None:
             await asyncio.to_thread(self._begin)
 
@@ -112,14 +109,14 @@ class Reloading:
         KnownSettings(files=files).write(settings.data_folder)
 
     async def look(self) -> Outcome:
-        """What a reload would do."""
+        """Return what a reload would do, without applying it."""
         async with self._turn:
             read, changes = await self._compared()
             await self._serving.stay()
             return _outcome(read, changes)
 
     async def reload(self) -> Outcome:
-        """Take over all that the files say. The others wait for their turn, and find nothing new."""
+        """Apply the settings files. Concurrent reloads run one after another."""
         async with self._turn:
             read, changes = await self._compared()
             if read.settings is None or read.mistakes:
@@ -162,7 +159,7 @@ class Reloading:
         return list(people_differences(before, {name: before[name] for name in before.keys() & names}))
 
     async def _compared(self) -> tuple[_Read, list[Difference]]:
-        """What the files say, checked, and what differs from what is in effect."""
+        """Load and validate the files, and compare them with the settings in effect."""
         if self._settings.file is None:
             return _Read(self._settings, dict(self._serving.clients), {}), []
         read = await asyncio.to_thread(self._read)
@@ -185,7 +182,7 @@ class Reloading:
         ]
 
     def _read(self) -> _Read:
-        """All files, with the mistakes of all."""
+        """Load all files, collecting every error."""
         assert self._settings.file is not None
         forget_mappings()
         mistakes, settings = list[str](), None
@@ -206,7 +203,7 @@ class Reloading:
         return _Read(settings, clients, files, people, list(dict.fromkeys([*mistakes, *faults])))
 
     def _people(self, settings: NodeSettings | None) -> tuple[Entries, list[str]]:
-        """Who may sign in to the page, and what is wrong there. settings: None where others are wrong."""
+        """Return the roster and its errors. settings: None if other files are invalid."""
         if settings is None:
             now = self._settings.with_people(people_beside(self._settings.file or Path()))
             return {}, people_of(now)[1] if now.page else []
@@ -217,13 +214,13 @@ class Reloading:
         return people, [*page_faults(settings.page), *faults]
 
     def _readable(self) -> Iterator[ClientSettings]:
-        """The clients whose files are right, where others are wrong."""
+        """Yield the clients whose files are valid, when others are not."""
         for file in self._settings.client_files:
             with suppress(SettingsError):
                 yield client_in(file)
 
     def _surroundings(self, client: Client) -> Iterator[str]:
-        """What keeps a client that is new, or has another link, from its folders and its port."""
+        """Yield the folder and port problems of a client that is new or has a new link."""
         link, served = client.settings.link, list(self._serving.clients.values())
         if any(one.name == client.name and one.settings.link == link for one in served):
             return
@@ -235,7 +232,7 @@ class Reloading:
                 yield f"client {client.name}: {why}"
 
     def _leaving(self, read: _Read) -> set[str]:
-        """Clients whose link ends or begins anew: they go, or come in otherwise, or as somebody else."""
+        """Return the clients whose link must stop or restart after the reload."""
         return {
             name
             for name, client in self._serving.clients.items()

@@ -29,7 +29,10 @@ ITEMS_PER_TRANSACTION = 200
 
 
 class Retrying:
-    """Retries in the running node. changed: set when the outbox or the deliveries may have grown."""
+    """Retries or dismisses the work that a running node has set aside after an error.
+
+    changed: set when the outbox or the deliveries may have grown.
+    """
 
     def __init__(
         self, serving: Serving, handlers: Handlers, replica: Replica, changed: asyncio.Event

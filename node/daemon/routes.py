@@ -1,12 +1,7 @@
-"""Keeps the routes encrypted: the connections between this node's own nats-server and the other members'.
+"""Maintain TLS on the routes: the connections between this node's nats-server and the other members'.
 
-    routes.prepare(register, is_new=...)      before the server starts
-    async with routes.telling_alone(store):   while the node waits for the others: an alarm says for whom
-    await routes.run(...)                     from then on: a new certificate in time, and new members let in
-    routes.take_over(settings)                `yakujo reload`: as node.toml says now
-
-A server takes new files over without an end to any connection. So a network in clear is switched while it
-runs: routes that are open stay in clear, and each new one is encrypted.
+The server loads new certificate files without dropping connections, so a network can be switched to TLS while
+it runs: open routes stay unencrypted, and new ones are encrypted.
 """
 
 import asyncio
@@ -41,7 +36,7 @@ log = structlog.get_logger(__name__)
 
 
 class Routes:
-    """Those of one server. own: the member's signing keys, the newest last."""
+    """Maintains one nats-server's route certificates. own: the member's signing keys, newest last."""
 
     def __init__(
         self,
@@ -63,7 +58,7 @@ class Routes:
         self._is_read = True
 
     def prepare(self, register: Register, *, is_new: bool) -> None:
-        """Write what the server needs for its start. is_new: the node has read nothing of the ledger yet."""
+        """Write the TLS files that the server needs to start. is_new: no block has been read yet."""
         self._members = let_in(register)
         self._names = tuple(member.sp for member in register.now.members)
         self._is_member = register.is_member(self._settings.sp)
@@ -73,7 +68,7 @@ class Routes:
         self._write()
 
     async def run(self, register: Register, store: Store, caught_up: asyncio.Event) -> None:
-        """Follow the ledger until cancelled, once the node has all of it."""
+        """After catching up, renew certificates and trust new members, until cancelled."""
         await caught_up.wait()
         while True:
             members = await store.write(lambda _: let_in(register))
@@ -82,12 +77,12 @@ class Routes:
             await asyncio.sleep(LOOK_SECONDS)
 
     async def why_alone(self) -> str:
-        """What may keep the server from the others at its start, in sentences; empty if nothing is known."""
+        """Describe why the server may not reach the others at start; empty if nothing is known."""
         return "".join(f". {text}" for text in (await self._alone()).values())
 
     @asynccontextmanager
     async def telling_alone(self, store: Store) -> AsyncIterator[None]:
-        """While the node waits for the ledger: an alarm says what keeps the server from the others."""
+        """Within this context, raise alarms that say why the server cannot reach the others."""
         telling = asyncio.create_task(self._tell_alone(store), name="alone")
         try:
             yield
@@ -103,7 +98,7 @@ class Routes:
             await store.write(partial(tell_alarms, about=_ABOUT, found=await self._alone()))
 
     async def _alone(self) -> dict[str, CodedText]:
-        """What may keep the server from the others, by what it is about."""
+        """Return the possible reasons why the server is isolated, by alarm key."""
         found = {f"{_ABOUT}/{address}": text for address, text in (await self._troubles()).items()}
         if self._encrypted and not self._is_member:
             found[_ABOUT] = CodedText("alarm_not_admitted")
@@ -121,11 +116,11 @@ class Routes:
         }
 
     def take_over(self, settings: NodeSettings) -> None:
-        """Do as these settings say from now on; `run` does within LOOK_SECONDS."""
+        """Use these settings from now on. `run` applies them within LOOK_SECONDS."""
         self._settings = settings
 
     async def _follow(self, members: frozenset[str]) -> dict[str, CodedText]:
-        """Bring the server's files up to date; what a person should know, by what it is about."""
+        """Update the server's TLS files, and return the alarms by key."""
         wanted = are_encrypted(self._settings, self._network)
         changed = self._is_joining or members != self._members
         self._members, self._is_joining = members, False
@@ -164,13 +159,13 @@ class Routes:
         try:
             routes = (await monitored(self._server.monitoring, "/routez")).get("routes") or ()
         except (OSError, ValueError):
-            return []  # the guard tells it where the server does not answer
+            return []  # the watchdog reports a server that does not answer
         before = [r for r in routes if datetime.fromisoformat(str(r.get("start"))) < self._switched]
         return sorted({str(route.get("remote_name")) for route in before})
 
 
 def are_encrypted(settings: NodeSettings, network: Network) -> bool:
-    """Whether the routes are to be, as the node's settings say, or else the network file."""
+    """Return whether routes should use TLS, by the node's settings or else the network file."""
     chosen = settings.ledger
     if not isinstance(chosen, EmbeddedLedger) or not chosen.routes:
         return False
@@ -178,6 +173,6 @@ def are_encrypted(settings: NodeSettings, network: Network) -> bool:
 
 
 def let_in(register: Register) -> frozenset[str]:
-    """The signing keys of all whose servers may connect: members, and whom a member has voted to admit."""
+    """Return the signing keys whose servers may connect: members, and candidates with a vote to admit."""
     asked = [act.member for act, _ in register.pending.values() if isinstance(act, AdmitMember)]
     return frozenset(member.signing_key for member in (*register.now.members, *asked))

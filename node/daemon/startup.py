@@ -1,4 +1,4 @@
-"""What a node checks and opens before it runs: its folder, its keys, its network, its ledger."""
+"""Check a node's keys and matching versions, and connect it to the ledger, before it runs."""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable
@@ -29,19 +29,19 @@ from node.store.store import STORE_FILE, Store, read_store
 
 
 class Gate:
-    """Whether there is room for what clients send; the guard opens and closes it."""
+    """A flag for whether there is disk space for clients' messages, set by the watchdog."""
 
     def __init__(self) -> None:
         self.is_open = True
 
     def set(self, is_open: bool) -> None:  # noqa: FBT001 - the form of the guard's callback
-        """Take what arrives, or refuse it."""
+        """Open or close the intake of clients' messages."""
         self.is_open = is_open
 
 
 @dataclass(frozen=True, slots=True)
 class Attached:
-    """The ledger, the guard of the server that serves it to this node, and the routes of the node's own."""
+    """An open ledger with its server's watchdog, the intake gate and, if embedded, the route manager."""
 
     ledger: Ledger
     guard: ServerGuard | ExternalGuard
@@ -53,9 +53,9 @@ class Attached:
 async def attached(
     settings: NodeSettings, network: Network, ring: KeyRing, store: Store, *, create: bool
 ) -> AsyncIterator[Attached]:
-    """The ledger, checked; with the node's own nats-server where the settings ask for one.
+    """Connect to the ledger and verify it, starting the embedded nats-server if one is configured.
 
-    create: the node has read nothing yet, and may make the stream of the first generation.
+    create: the node has read nothing yet, and may create the first generation's stream.
     """
     path = settings.data_folder / STORE_FILE
     generation = generation_in(settings.network_file, network)
@@ -125,7 +125,7 @@ def _ledger(
 async def _entered(
     ledger: JetStreamLedger, routes: Routes | None, stack: AsyncExitStack, store: Store
 ) -> None:
-    """Attach to the ledger. Raises LedgerUnavailableError with what keeps the own server from the others."""
+    """Attach to the ledger. Raises LedgerUnavailableError with the reasons for the server's isolation."""
     try:
         async with routes.telling_alone(store) if routes is not None else nullcontext():
             await stack.enter_async_context(ledger)
@@ -139,7 +139,7 @@ def _to_own(server: EmbeddedServer) -> _Access:
 
 
 async def _to_external(guard: ExternalGuard, chosen: ExternalLedger) -> _Access:
-    """Once the guard lets this node use it."""
+    """Return an external server's credentials, once the watchdog has checked it."""
     await guard.check()
     password = secret_text_in(chosen.password_file)
     return _Access(chosen.servers, chosen.user, password, chosen.monitoring)
@@ -161,7 +161,7 @@ def _guarded(
 
 
 def disk_marks(settings: NodeSettings) -> DiskMarks:
-    """Where a node begins to reject messages for want of room."""
+    """Return the disk space thresholds at which a node rejects messages and accepts them again."""
     return DiskMarks(
         full_percent=settings.disk.full_percent,
         low_bytes=settings.disk.low_bytes,
@@ -170,7 +170,7 @@ def disk_marks(settings: NodeSettings) -> DiskMarks:
 
 
 def server_settings(settings: NodeSettings, chosen: EmbeddedLedger, network: Network) -> ServerSettings:
-    """How the node's own nats-server is to run. Servers of different generations never form one cluster."""
+    """Build the embedded nats-server's settings. Different generations never form one cluster."""
     generation = generation_in(settings.network_file, network)
     return ServerSettings(
         name=settings.sp,
@@ -187,9 +187,9 @@ def server_settings(settings: NodeSettings, chosen: EmbeddedLedger, network: Net
 
 
 def check_contracts() -> None:
-    """Raise SettingsError where a contract of this release could compute otherwise than at other nodes.
+    """Raise SettingsError if an installed matching version could compute differently from other nodes.
 
-    The syntax trees are looked at where the sources are not those of the release: that takes seconds.
+    Syntax trees are inspected only if the sources differ from the release, because that takes seconds.
     """
     if is_judged():
         return
@@ -202,10 +202,10 @@ def check_contracts() -> None:
 
 
 def check_member(settings: NodeSettings, network: Network, keys: NodeKeys) -> None:
-    """Raise SettingsError where this can never be the node of the SP that its settings say.
+    """Raise SettingsError if the signing key belongs to another SP than the settings name.
 
-    Members, their keys and delegations may have changed since the network file was made: once the node has
-    caught up, node.daemon.own_membership checks it against them.
+    Members, keys and delegations may have changed since the network file was made, so
+    node.daemon.own_membership checks them once the node has caught up.
     """
     own = signing_text(keys.signing.public_key())
     for member in network.members:

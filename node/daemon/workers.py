@@ -1,4 +1,4 @@
-"""Which processes a node has beside the one that writes, by the number in its settings."""
+"""Create the worker processes that help a node's writer process, as many as its settings say."""
 
 from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
@@ -15,13 +15,13 @@ READS_BESIDE: Final = 3  # processes beside the writer, one of which reads
 
 
 class Workers(NamedTuple):
-    """judges: decide what is sealed. reader: reads what clients send, if the writer does not do so itself."""
+    """A node's worker processes. judges: the match workers. reader: parses clients' messages, if any."""
 
     judges: tuple[Worker, ...] = ()
     reader: Worker | None = None
 
     def tasks(self) -> Iterator[Named]:
-        """What keeps them running."""
+        """Yield the named tasks that keep the workers running."""
         for number, one in enumerate(self.judges, 1):
             yield f"judge {number}", one.run()
         if self.reader is not None:
@@ -32,7 +32,7 @@ MakeWorkers = Callable[[NodeSettings, Network, NodeKeys], Workers]
 
 
 def workers_of(settings: NodeSettings, network: Network, keys: NodeKeys) -> Workers:
-    """Beside the writer are judges. Of four processes and more, one reads: it takes less off the writer."""
+    """Create the match workers and, from four processes on, one reader, which saves the writer less."""
     others = settings.processes_here - 1
     judged = judge.setup_of(settings, network, keys)
     reads = (

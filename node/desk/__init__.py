@@ -1,1 +1,1 @@
-"""Does in the node what people want on the page: acts, and what else they say about trades."""
+"""Handlers that carry out, in the node, the actions that users request on the page or by the API."""

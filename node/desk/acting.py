@@ -1,10 +1,8 @@
-"""Acts on a trade: what a person does on the page, as the message that a file would have become.
+"""Handlers for actions on trades. Each is idempotent and passes the approval gate.
 
-    "act": {"trade": its id, "offer": the act's name}
-    "act on many": {"acts": {a trade's id: the act's name}}
-    "correct": {"trade": its id, "seen": as of which position, "figures": what was typed, by field}
-
-Once, however often it is asked for. Every act goes through the gate.
+"act": {"trade": its id, "offer": the action's name}
+"act on many": {"acts": {a trade's id: the action's name}}
+"correct": {"trade": its id, "seen": the ledger position seen, "figures": the edits, by field}
 """
 
 import asyncio
@@ -23,17 +21,17 @@ from node.inspection.view import View
 from node.people.person import Person
 
 Choosing = Callable[[Offered], Offer | Told]
-"""What a person means, of how a trade stands now."""
+"""Selects the requested action among those available now."""
 
 
 async def act(tools: Tools, person: Person, what: Mapping[str, Any]) -> Answer:
-    """Do what a button says, if the trade is as the person has seen it. On disk when this returns DONE."""
+    """Take the chosen action if the trade is still as the user saw it. DONE means it is on disk."""
     trade, name = str(what["trade"]), str(what["offer"])
     return await _do(tools, person, trade, _named(name), name)
 
 
 async def correct(tools: Tools, person: Person, what: Mapping[str, Any]) -> Answer:
-    """State other figures in the place of own ones, if the trade is as the person has seen it."""
+    """Replace the user's side's figures with the edited ones, if the trade is still as they saw it."""
     seen, typed = int(what["seen"]), {str(name): str(text) for name, text in what["figures"].items()}
 
     def choose(now: Offered) -> Offer | Told:
@@ -47,9 +45,9 @@ async def correct(tools: Tools, person: Person, what: Mapping[str, Any]) -> Answ
 
 
 async def act_on_many(tools: Tools, person: Person, what: Mapping[str, Any]) -> Answer:
-    """The same for many trades at once, each if it is as the person has seen it.
+    """Take actions on many trades at once, skipping those that changed since the user saw them.
 
-    more: how many are done or wait for a colleague, and the ids of those that have changed.
+    The response counts those done and those awaiting approval, and lists the ids of the changed trades.
     """
     acts = {str(trade): str(name) for trade, name in what["acts"].items()}
 
@@ -69,7 +67,7 @@ async def act_on_many(tools: Tools, person: Person, what: Mapping[str, Any]) -> 
 
 
 def _named(name: str) -> Choosing:
-    """The act of this name, if there still is one."""
+    """Return a selector for the action of this name, if it is still available."""
     return lambda now: next((one for one in now.offers if one.name == name), Told.CHANGED)
 
 
@@ -88,7 +86,7 @@ async def _submit(tools: Tools, person: Person, *every: Chosen) -> Answer:
 
 
 def _chosen(view: View, rights: Rights, trade: str, choose: Choosing, asked: str) -> Chosen | Told:
-    """What is to be sent; or what has become of it already."""
+    """Return the action to send, or a status if there is nothing to send."""
     done = acted(view, rights.institution, trade)
     if any(one.asked == asked and not one.is_refused for one in done):
         return Told.DONE

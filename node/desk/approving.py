@@ -1,10 +1,10 @@
-"""A second person's answer to a proposal, and sending what was approved.
+"""Approve or reject a proposal, and send what was approved.
 
     "answer": {"proposal": its id, "approves": "Y" or "", "words": ...}
 
-A proposal and its answer are deeds (node.casework.deed), so all SPs of the institution know them. The first
-answer on the ledger counts. The SP that took it sends the messages as soon as the ledger has it, however late
-that is, and only if they are still the ones that were approved.
+A proposal and its answer are recorded on the ledger (node.casework.deed), so all SPs of the institution know
+them. The first answer there counts. The SP that took it sends the messages as soon as the ledger has it,
+however late that is, and only if they are still the ones that were approved.
 """
 
 import asyncio
@@ -49,7 +49,7 @@ class _Release(NamedTuple):
 
 
 async def answer(tools: Tools, person: Person, what: Mapping[str, Any]) -> Answer:
-    """Approve a proposal and have it sent, or turn it down. Once, whoever of several presses first."""
+    """Approve a proposal and send its messages, or reject it. Only the first answer counts."""
     if Right.APPROVE not in person.rights.allowed or person.rights.hears is not None:
         return Answer(Told.FORBIDDEN)
     institution, name, words = person.rights.institution, str(what["proposal"]), str(what.get("words", ""))
@@ -102,7 +102,7 @@ def _find_answer(view: View, institution: str, proposal: str) -> KnownDeed | Non
 
 
 async def resume(tools: Tools) -> None:
-    """Complete the approvals that were given here before the node ended; nothing is sent twice."""
+    """Complete the approvals given here before the node stopped. Nothing is sent twice."""
     unfinished = await asyncio.to_thread(_list_unfinished, tools)
     await asyncio.gather(*(_follow(tools, one.institution, one.about) for one in unfinished))
 

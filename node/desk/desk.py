@@ -1,9 +1,4 @@
-"""Takes what people want on the page, in the node: the page's process asks, and a topic answers.
-
-desk = Desk(settings, network)
-await desk.run(receive, store, queued)      while this runs, the node takes something
-await desk.answer(asked)                    what has become of it
-"""
+"""Route users' requests to their action handlers, inside the node."""
 
 import asyncio
 from collections.abc import Mapping
@@ -34,7 +29,7 @@ TOPICS: Final[Mapping[str, tuple[Topic, Scope | None]]] = {
 
 
 async def _resume(tools: Tools) -> None:
-    """Have go out what was approved before the node ended."""
+    """Send what was approved before the node stopped."""
     try:
         await approving.resume(tools)
     except Exception as error:  # noqa: BLE001 - whatever it is, the node goes on
@@ -43,7 +38,7 @@ async def _resume(tools: Tools) -> None:
 
 
 class Desk:
-    """Answers requests. One firm never waits for another."""
+    """Routes each user request to its handler, under a lock per firm so that firms never block."""
 
     def __init__(self, settings: NodeSettings, network: Network) -> None:
         self._settings = settings
@@ -52,7 +47,7 @@ class Desk:
         self._tools: Tools | None = None
 
     async def run(self, receive: Receive, store: Store, queued: asyncio.Event) -> None:
-        """Let topics work until cancelled."""
+        """Resume unfinished approvals, then accept requests until cancelled."""
         self._tools = tools = Tools(self._settings, self._network, receive, store, queued)
         try:
             await _resume(tools)
@@ -64,20 +59,20 @@ class Desk:
             await asyncio.gather(*tools.completions.values(), return_exceptions=True)
 
     def take_over(self, settings: NodeSettings) -> None:
-        """Go by these settings from here on."""
+        """Use these settings from now on."""
         self._settings = settings
         if self._tools is not None:
             self._tools = replace(self._tools, settings=settings)
 
     async def answer(self, asked: Asked) -> Answer:
-        """Do what somebody wants. Raises KeyError for a topic that there is not."""
+        """Look up a request's user and run its handler. Raises KeyError for an unknown handler."""
         entry = self._roster.entries.get(asked.person)
         if entry is None and self._tools is not None:
             return Answer(Told.FORBIDDEN)
         return await self.do(entry.person, asked.about, asked.what) if entry else Answer(Told.LATER)
 
     async def do(self, person: Person, about: str, what: Mapping[str, Any]) -> Answer:
-        """The same for a person who is known, or who stands for a client."""
+        """Run the handler named `about` for a given user, who may stand for an API client."""
         (topic, scope), tools = TOPICS[about], self._tools
         if tools is None:
             return Answer(Told.LATER)

@@ -1,4 +1,4 @@
-"""Who has done what on the page, for the institution's own SPs (node.casework.deed)."""
+"""Build the audit records of user actions, which the institution's own SPs share."""
 
 from typing import Any
 
@@ -8,6 +8,6 @@ from node.register.ledger_time import machine_clock
 
 
 def deed_of(person: Person, did: Did, **said: Any) -> Deed:
-    """A deed of a person, now. said: the other fields, `id`, `trade`, `position` and `offer` at least."""
+    """Build the record of a user's action now. said: at least `id`, `trade`, `position`, `offer`."""
     who = {"institution": person.rights.institution, "person": person.name, "full_name": person.full_name}
     return Deed.model_validate({**who, "did": did, "at": machine_clock(), **said})

@@ -30,9 +30,9 @@ log = structlog.get_logger(__name__)
 
 
 class Dispatch(NamedTuple):
-    """An action on one trade, or a spreadsheet: it is sent or held as a whole.
+    """An action on one trade, or an upload, ready to be sent or held for approval as a whole.
 
-    record: says who has sent it. propose: builds the proposal that a colleague sees if it is held.
+    record: the audit record of who sent it. propose: builds the proposal if it is held.
     """
 
     arrivals: tuple[Arrival, ...]

@@ -1,10 +1,7 @@
-"""Words about a trade: what people write on its page, or in a case tool, for both sides to read.
+"""Add notes, assignments and reminders to a trade, from the page or the API, for both sides to read.
 
-    about(view, institution, trade) -> Spoken | None        what was said so far
-    await speak(tools, institution, Wanted(...)) -> Told    says more
-
-what, of the topic "word": {"trade": its id, "saying": one of Saying, "text", "after": the id of the word that
-the page showed as the last one, of the trade or of who has it}. Once, however often it is sent.
+The request "word" has {"trade": its id, "saying": one of Saying, "text", "after": the id of the last note or
+assignment that the page showed}. It is idempotent.
 """
 
 import asyncio
@@ -39,7 +36,7 @@ _CONTROLS = re.compile("[\x00-\x09\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]"
 
 @dataclass(frozen=True, slots=True)
 class Spoken:
-    """How a trade of two sides stands by what was said of it. trade: its id. is_open: somebody has to act."""
+    """A trade's notes and its two parties. trade: its id. is_open: somebody still has to act."""
 
     trade: str
     broker: str
@@ -49,10 +46,10 @@ class Spoken:
 
 
 class Wanted(NamedTuple):
-    """What somebody wants to say.
+    """A request to add a note, assignment or reminder to a trade.
 
-    after: the id of the word that it follows; None for the last one. person: by full name. name: of who says
-    it, which nobody is told. is_named: by that alone it is known when it is sent again.
+    after: the id of the note that it follows; None for the latest. person: the author's full name. name: the
+    author's private key, never shown. is_named: `name` alone identifies a repeated request.
     """
 
     trade: str
@@ -65,7 +62,7 @@ class Wanted(NamedTuple):
 
 
 def about(view: View, institution: str, trade: str) -> Spoken | None:
-    """What was said of a trade, by its id; None where an institution has none such."""
+    """Load the notes of a trade by its id; None if the institution has no such trade."""
     sides = sides_of(view, trade)
     if sides is None or institution not in sides:
         return None
@@ -81,7 +78,7 @@ def about(view: View, institution: str, trade: str) -> Spoken | None:
 
 
 def word_of(institution: str, wanted: Wanted, spoken: Spoken) -> Word | Told:
-    """The word that somebody's wish makes; else why there is none."""
+    """Build the note for a request, or return a status if it is a repeat or no longer applies."""
     case, text = spoken.case, cleaned(wanted.text)
     if wanted.saying is Saying.NOTE and not text:
         return Told.CHANGED
@@ -110,13 +107,13 @@ def word_of(institution: str, wanted: Wanted, spoken: Spoken) -> Word | Told:
 
 
 def cleaned(text: str) -> str:
-    """What somebody has typed, as it is kept: ends of lines are alike, and no screen obeys anything in it."""
+    """Normalise line endings in a user's text, and strip control and bidirectional characters."""
     lines = text.replace("\r\n", "\n").replace("\r", "\n").replace("\t", " ")
     return _CONTROLS.sub("", lines).encode("utf-8", "replace").decode().strip()
 
 
 async def say(tools: Tools, person: Person, what: Mapping[str, Any]) -> Answer:
-    """Say it, if the trade is as the person has seen it. On disk when this returns DONE."""
+    """Add a user's note if the trade is still as they saw it. DONE means it is on disk."""
     rights, text = person.rights, str(what.get("text", ""))
     if not may_act(rights):
         return Answer(Told.FORBIDDEN)
@@ -130,7 +127,7 @@ async def say(tools: Tools, person: Person, what: Mapping[str, Any]) -> Answer:
 
 
 async def speak(tools: Tools, institution: str, wanted: Wanted) -> Told:
-    """Put a word into the outbox, if it may be said."""
+    """Queue a note for the ledger, if it is allowed, and return the request's status."""
 
     def found() -> tuple[Spoken, Word | Told] | None:
         with tools.view() as view:

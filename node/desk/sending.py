@@ -1,4 +1,4 @@
-"""An action on a trade as the node receives it, and as a colleague sees it if it needs approval."""
+"""Turn a chosen trade action into inbound messages, an audit record and, if needed, a proposal."""
 
 from typing import NamedTuple
 
@@ -14,7 +14,7 @@ from node.people.person import Person
 
 
 class Chosen(NamedTuple):
-    """An act that a person may do now. position: of the trade as the person sees it.
+    """An action that a user has chosen and may take. position: the ledger position that they saw.
 
     asked, time: see node.clients.staff_acts.
     """

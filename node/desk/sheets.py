@@ -26,9 +26,9 @@ log = structlog.get_logger(__name__)
 
 
 async def send(tools: Tools, person: Person, what: Mapping[str, Any]) -> Answer:
-    """Send it, if it says what the person has seen. On disk when this returns DONE.
+    """Send an upload if it still matches the user's preview. DONE means it is on disk.
 
-    more: "too_large" where it has to be approved, and is too large for that.
+    The response has "too_large" if the upload needs approval and does not fit into a proposal.
     """
     if not may_act(person.rights):
         return Answer(Told.FORBIDDEN)

@@ -1,10 +1,10 @@
-"""The book of standing details: one person proposes a change, and another one approves it.
+"""Handlers for SSI changes: one user proposes a change, and another approves it.
 
     "propose details": {"details": [StandingDetail, ...]}
     "answer details": {"change": its id, "approves": "Y" or ""}
 
-Both are documents of the institution with itself (node.settlement.standing_details). Once, however often it
-is asked for. On the ledger when this returns DONE or PROPOSED.
+Both are private documents of the institution (node.settlement.standing_details), and both are idempotent.
+DONE or PROPOSED means that the ledger has the document.
 """
 
 import asyncio
@@ -34,7 +34,7 @@ _Say = Callable[[tuple[Change, ...]], Proposed | Answered | Told]
 
 
 async def propose(tools: Tools, person: Person, what: Mapping[str, Any]) -> Answer:
-    """Have details wait for a colleague's approval."""
+    """Propose an SSI change for a colleague to approve."""
     if not _may(person, Right.ACT):
         return Answer(Told.FORBIDDEN)
     try:
@@ -54,7 +54,7 @@ async def propose(tools: Tools, person: Person, what: Mapping[str, Any]) -> Answ
 
 
 async def answer(tools: Tools, person: Person, what: Mapping[str, Any]) -> Answer:
-    """Approve a change, or turn it down: whoever has not proposed it, and answers first."""
+    """Approve or reject an SSI change. The proposer may not, and only the first answer counts."""
     name, approves = str(what["change"]), bool(what["approves"])
     if not _may(person, Right.APPROVE):
         return Answer(Told.FORBIDDEN)
@@ -78,7 +78,7 @@ async def answer(tools: Tools, person: Person, what: Mapping[str, Any]) -> Answe
 
 
 def _told(counts: Answered, person: Person, *, approves: bool) -> Told:
-    """What has become of an answer, by the one that counts: a colleague may have been faster."""
+    """Return DONE if the answer that counts is this user's; a colleague may have been faster."""
     return Told.DONE if (counts.person, counts.approves) == (person.name, approves) else Told.CHANGED
 
 
@@ -94,7 +94,7 @@ def _by(person: Person) -> dict[str, Any]:
 async def _write(
     tools: Tools, person: Person, say: _Say, found: Callable[[tuple[Change, ...]], Told | None]
 ) -> Told:
-    """Put what a person says on the ledger; what `found` tells once it is there."""
+    """Queue a user's document, and wait until `found` sees it on the ledger."""
     lei = person.rights.institution
 
     def made() -> DocumentEntry | Told:

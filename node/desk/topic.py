@@ -1,8 +1,6 @@
-"""What the page's process asks of the node, what the node answers, and what answers it: a topic.
+"""The requests and responses between the page's process and the node's action handlers.
 
-    async def act(tools: Tools, person: Person, what: Mapping[str, Any]) -> Answer
-
-A topic decides by itself what the person may do, and how things stand now: whoever asks was only let in.
+A handler checks the user's rights and the current state itself: the caller has only authenticated the user.
 """
 
 import asyncio
@@ -28,9 +26,9 @@ REQUEST_BYTES_MAX = 2 * 1024 * 1024  # the largest form, with each byte escaped 
 
 
 class Asked(PrintedModel):
-    """What somebody wants. number: of the question. person: who signs in so. about: the topic's name.
+    """A user's request to the node. number: pairs it with its response. person: the sign-in name.
 
-    what: as the topic says, in JSON's types.
+    about: the handler's name. what: the handler's arguments, as JSON types.
     """
 
     number: int
@@ -40,24 +38,24 @@ class Asked(PrintedModel):
 
 
 class Told(StrEnum):
-    """What has become of it."""
+    """The status of a user's request."""
 
     DONE = "done"
     CHANGED = "changed"  # the trade is not as the person has seen it
     FORBIDDEN = "forbidden"
     PROPOSED = "proposed"  # it waits for a colleague's approval
-    LATER = "later"  # the node takes nothing now
+    LATER = "later"  # the node is unavailable; retry
 
 
 class Answer(NamedTuple):
-    """What a topic answers. more: for the page, in JSON's types."""
+    """An action handler's response: the status, and in `more` details for the page as JSON types."""
 
     told: Told
     more: Mapping[str, Any] = MappingProxyType({})
 
 
 class Answered(NamedTuple):
-    """The answer to a question. It travels between processes."""
+    """A handler's response with its request's number, as sent to the page's process."""
 
     number: int
     told: Told
@@ -65,7 +63,7 @@ class Answered(NamedTuple):
 
 
 class Scope(StrEnum):
-    """The requests of one firm that are answered one at a time. Firms share no lock."""
+    """A kind of request that is handled one at a time for each firm. Firms share no lock."""
 
     TRADES = "trades"
     NOTES = "notes"
@@ -78,10 +76,10 @@ class BusyError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Tools:
-    """What a topic works with while the node serves.
+    """The node's services that action handlers use.
 
-    receive: takes a message as any link does. store: the writer. queued: to be set after something was put
-    into the outbox. completions: tasks that wait for the ledger to have an answer, by firm and proposal.
+    receive: accepts a message as from any link. store: the writer. queued: set it after adding to the outbox.
+    completions: tasks that wait for an approval to reach the ledger, by firm and proposal.
     """
 
     settings: NodeSettings
@@ -110,7 +108,7 @@ class Tools:
 
     @contextmanager
     def view(self) -> Iterator[View]:
-        """The store as it is now, to be read by the thread that asks."""
+        """Open a read snapshot of the store for the calling thread."""
         with closing(read_store(self.settings.data_folder / STORE_FILE)) as connection:
             connection.execute("BEGIN")
             yield View(self.settings, self.network, connection)

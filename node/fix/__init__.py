@@ -1,21 +1,19 @@
-"""What people need of clients that speak FIX, beside the running node.
+"""Tools for onboarding and supporting FIX clients, used outside the running node.
 
-clients          one client with its dialect
-readable         a FIX message with the names of its fields and the words of their codes
-secrets          passwords, taken out of whatever is shown
-session_log      `yakujo fix log`: what came and what went, from the node's store
-
-engagement       `yakujo fix spec`: what a client's FIX team has to know
-                 (session_facts, engagement_page, data_dictionary)
-conversation     one whole conversation, played in memory on a stage
-examples         messages that a client's mapping understands, made of a deal between it and a counterparty
-requirements     what such a message cannot do without
-vocabulary       the tags and codes that a mapping reads and writes
-
-learning         `yakujo fix learn`: a client's file from a recorded log
-recorded_log     the messages in a log, whatever it looks like
-evidence         whose log it is, and what stands in which tag
-lessons          what the client's messages teach about its conventions
-client_draft     its file, and dialect the mappings of its own
-trial_reading    what the node would still reject
+clients          a FIX client's settings and codec
+readable         a FIX message with field names and code meanings
+secrets          password masking for all output
+session_log      `yakujo fix log`: inbound and outbound messages from the node's store
+engagement       `yakujo fix spec`: rules of engagement for a client's FIX team
+                 (with session_facts, engagement_page, data_dictionary)
+conversation     a sample conversation, run by trade_simulator
+examples         example messages that a client's mapping accepts, built from sample_trade
+required_tags    the tags that such a message needs
+tag_usage        the tags and codes that a mapping reads and writes
+log_analysis     `yakujo fix learn`: draft a client's file from a recorded log
+recorded_log     extraction of messages from a log of any form
+log_evidence     the client in a log, and the values of each tag
+conventions      the client's conventions, inferred from its messages
+client_draft     the drafted client's file; dialect drafts its own mappings
+trial_parser     the messages that the node would still reject
 """

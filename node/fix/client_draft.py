@@ -1,4 +1,4 @@
-"""The client's file that a log suggests, with a remark behind each line on how sure it is."""
+"""Draft a client's settings file from a FIX log, with a comment on the confidence of each line."""
 
 import json
 import re
@@ -25,31 +25,31 @@ _TABLES = ("", "reads", "copies", "link")
 
 
 class NoExampleError(YakujoError):
-    """The node has no mappings for the client's version; the text says which versions it has."""
+    """The node has no mappings for the client's FIX version; the text lists the supported versions."""
 
 
 @dataclass
 class ClientDraft:
-    """Settings by table and name, those at the top under "", with their remarks."""
+    """A drafted client's file: settings by table ("" for the top level) and name, with comments."""
 
     settings: dict[str, dict[str, Any]] = field(default_factory=lambda: {table: {} for table in _TABLES})
     remarks: dict[tuple[str, str], str] = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)  # what has to be done by hand
 
     def put(self, table: str, name: str, value: Any, sure: Sure, why: str = "") -> None:
-        """Set one value. why: in a few words."""
+        """Set one value, with its confidence and a short reason."""
         self.settings[table][name] = value
         self.remarks[table, name] = f"{sure}: {why}" if why else sure.value
 
     def client(self, institution: str) -> ClientSettings:
-        """The settings for reading the client's messages, which does not depend on the CompIDs."""
+        """Build settings for parsing the client's messages; the CompIDs are placeholders."""
         top = {**self.settings[""], "institution": institution}
         tables = {name: table for name, table in self.settings.items() if name and table}
         link = {**tables["link"], "sender_comp_id": "SP", "target_comp_id": "CLIENT"}
         return ClientSettings.model_validate({**top, **tables, "link": link})
 
     def text(self) -> str:
-        """The file."""
+        """Render the draft as a TOML file."""
         return "\n".join(self._lines()) + "\n"
 
     def _lines(self) -> Iterator[str]:
@@ -64,7 +64,7 @@ class ClientDraft:
 
 
 def draft_of(parties: Parties, heard: Sequence[RecordedHeader]) -> ClientDraft:
-    """What the log suggests. heard: all messages between the two."""
+    """Draft a client's settings from a log. heard: all messages between the two parties."""
     example = _example(heard, parties)
     draft = ClientDraft()
     name = re.sub(r"[^a-z0-9._-]+", "-", parties.client.lower()).strip("-._") or "client"
@@ -80,7 +80,7 @@ def draft_of(parties: Parties, heard: Sequence[RecordedHeader]) -> ClientDraft:
 def _put_messages(
     draft: ClientDraft, parties: Parties, heard: Sequence[RecordedHeader], example: ClientSettings
 ) -> None:
-    """What the client sends, and of the other side's messages those that it has received before."""
+    """Draft the message types that the client sends, and the copies that it received in the log."""
     sent = {one.type: one.recorded.line for one in reversed(heard) if one.sender == parties.client}
     came = {one.type: one.recorded.line for one in reversed(heard) if one.sender != parties.client}
     folder = shared_folder("mappings") / example.mappings
@@ -136,7 +136,7 @@ def _put_link(draft: ClientDraft, parties: Parties, heard: Sequence[RecordedHead
 
 
 def _fault_of(comp_id: str) -> str:
-    """Why the node cannot have a session with this CompID; empty where it can."""
+    """Return the reason why a CompID is invalid for a session; empty if it is valid."""
     try:
         TypeAdapter(CompId).validate_python(comp_id)
     except ValidationError as error:

@@ -1,4 +1,4 @@
-"""A client that speaks FIX, with its dialect."""
+"""Look up a node's FIX clients, with their sessions and data dictionaries."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -14,24 +14,24 @@ from node.setup.settings import ClientSettings, NodeSettings
 
 
 class NoFixClientError(YakujoError):
-    """The client that was named has no FIX messages, or none that its version knows; the text says which."""
+    """The named client is unknown, does not use FIX, or reads no message of its version."""
 
 
 @dataclass(frozen=True)
 class FixClient:
-    """A client's file, and the codec of its dialect."""
+    """A FIX client's settings together with the codec for its dialect."""
 
     settings: ClientSettings
     codec: FixFormat
 
     @property
     def session(self) -> FixLinkSettings | None:
-        """Its FIX session; None where it exchanges files."""
+        """The client's FIX session settings; None if it exchanges files."""
         link = self.settings.link
         return link if isinstance(link, FixLinkSettings) else None
 
     def numbers_sent(self, data_folder: Path) -> dict[str, int]:
-        """The sequence numbers of what was sent since they last began at 1, by delivery id."""
+        """Return outbound sequence numbers since the last reset, by delivery id."""
         if self.session is None:
             return {}
         notes = notes_in(data_folder / self.session.kind / f"{self.session.name}.sent")
@@ -44,23 +44,23 @@ class FixClient:
 
     @property
     def heartbeat_seconds(self) -> int:
-        """Of its session."""
+        """The session's heartbeat interval; 30 if there is no session."""
         return self.session.heartbeat_seconds if self.session else 30
 
     def header(self, number: int, time: str, *, by_client: bool) -> dict[str, str]:
-        """What the session puts before a message."""
+        """Build the session header fields (49, 56, 34, 52) for a message."""
         ours = self.session.sender_comp_id if self.session else "SP"
         theirs = self.session.target_comp_id if self.session else "CLIENT"
         sender, target = (theirs, ours) if by_client else (ours, theirs)
         return {"49": sender, "56": target, "34": str(number), "52": time}
 
     def shown(self, raw: bytes) -> str:
-        """A message as text, with "|" for the separator."""
+        """Format a raw message as text, with "|" for the separator."""
         return raw.decode("utf-8", "replace").replace("\x01", "|")
 
     @property
     def dictionary_files(self) -> tuple[Path, ...]:
-        """Its data dictionary; with FIXT.1.1 that of the session's own messages before it."""
+        """The paths of the client's data dictionaries; with FIXT.1.1, the transport one is first."""
         if self.session is not None:
             return self.session.dictionaries
         found = self.settings.whole_format
@@ -71,17 +71,17 @@ class FixClient:
 
     @property
     def dictionary(self) -> FixDictionary:
-        """The messages, groups and fields of its dialect."""
+        """The data dictionary of the client's dialect."""
         return self.codec.dictionary
 
 
 def speaks_fix(client: ClientSettings) -> bool:
-    """Whether a client's messages are FIX, over a session or in files."""
+    """Return whether a client's messages are FIX, over a session or in files."""
     return isinstance(client.format, FixSettings)
 
 
 def comp_id_of(client: ClientSettings) -> str:
-    """What a client's engine calls itself in tag 49; empty where it has no session here."""
+    """Return a client's SenderCompID (49); empty if it has no session here."""
     link = client.link
     if isinstance(link, CopiesLinkSettings):
         return link.comp_id
@@ -89,9 +89,9 @@ def comp_id_of(client: ClientSettings) -> str:
 
 
 def fix_client(settings: NodeSettings, name: str) -> FixClient:
-    """The client `name` of a node.
+    """Load the node's FIX client called `name`.
 
-    Raises NoFixClientError, and DictionaryError where its data dictionary cannot be used.
+    Raises NoFixClientError, or DictionaryError if its data dictionary is unusable.
     """
     speaking = {c.name: c for c in settings.clients if isinstance(c.format, FixSettings)}
     if name not in speaking:

@@ -1,4 +1,4 @@
-"""One whole conversation of a client, from the logon to the match, with the mistakes that people make."""
+"""Simulate a client's FIX conversation from logon to match, including typical errors."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -19,7 +19,7 @@ _NO_DATE = "20261131"
 
 @dataclass(frozen=True)
 class ConversationScene:
-    """What happens, in a sentence, and the messages that belong to it."""
+    """One step of a sample FIX conversation: a one-sentence title and its messages."""
 
     title: str
     spoken: tuple[Spoken, ...]
@@ -28,7 +28,7 @@ class ConversationScene:
 def conversation(
     speaking: FixClient, client: Client, network: Network, deal: Deal, sampler: ExampleMaker
 ) -> tuple[ConversationScene, ...]:
-    """The scenes in order. Those for which the client's mappings have no words are left out."""
+    """Simulate a sample conversation and return its steps, omitting those the mappings cannot express."""
     script = _Script(PlayedTrade(speaking, client, network, deal), client, deal, sampler)
     return tuple(scene for scene in script.scenes() if scene.spoken)
 
@@ -75,9 +75,9 @@ class _Script:
         return self._stage.other_says(*(self._deal.message(kind, "OTHER-1") for kind in kinds))
 
     def _own(self, reference: str, *, mistaken: bool = False, **more: str) -> list[FixExample]:
-        """What the client says of the trade: in one message if it can, else the figures fund by fund.
+        """Build the client's messages for the trade: one if possible, otherwise one per fund.
 
-        mistaken: with other figures than the other side; where it has none, with another price.
+        mistaken: use figures that differ from the counterparty's or, without figures, another price.
         """
         deal, role = self._deal, self._deal.own.role
         funds = deal.figures(rounded_up=mistaken)

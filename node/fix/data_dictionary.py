@@ -1,7 +1,7 @@
-"""A client's messages as a QuickFIX data dictionary: those that it sends and receives, and no others.
+"""Generate a QuickFIX data dictionary with only the messages that one client sends and receives.
 
-It is made of the dictionary by which the node reads the client's messages. Fields that the node does without
-are optional, and the client's own tags and codes are added, so that an engine takes all that both sides send.
+It derives from the dictionary that the node uses for the client. Fields that the node does not need are
+optional, and the client's custom tags and codes are added, so an engine accepts all that both sides send.
 """
 
 from collections.abc import Iterator, Sequence
@@ -14,7 +14,7 @@ from node.fix.engagement import Engagement, MessageRule, TagRule
 
 
 def data_dictionaries(speaking: FixClient, rules: Engagement) -> dict[str, bytes]:
-    """The files by their names: one, or with FIXT.1.1 one for the session and one for the rest."""
+    """Build a client's dictionary files by name: one, or with FIXT.1.1 a session and an application one."""
     *transport, application = speaking.dictionary_files
     found = {f"{rules.client}-session.xml": path.read_bytes() for path in transport}
     return {**found, f"{rules.client}.xml": _made(application, rules)}
@@ -40,7 +40,7 @@ def _made(path: Path, rules: Engagement) -> bytes:
 
 
 class _Book:
-    """The parts of a dictionary, by name."""
+    """An editor of a data dictionary's XML."""
 
     def __init__(self, root: Element) -> None:
         self._root = root

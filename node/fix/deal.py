@@ -1,7 +1,7 @@
-"""A trade that a client might do with one of its counterparties, in the canonical layout.
+"""Build a sample trade between a client and one of its counterparties, in the canonical layout.
 
-Its parties, security and funds are those of the network, so that a client's FIX team sees what its own trades
-look like. Its figures are made up.
+The parties, security and funds come from the network, so that a client's FIX team recognizes its own trades.
+The figures are invented.
 """
 
 import datetime
@@ -21,21 +21,21 @@ _FALLBACK_ACCOUNTS = ({"code": "FUND1", "scheme": "proprietary"}, {"code": "FUND
 
 FIRST = {Role.BROKER: Kind.EXECUTION_NOTICE, Role.INVESTOR: Kind.ALLOCATION_INSTRUCTION}
 FIGURES = {Role.BROKER: Kind.CONFIRMATION, Role.INVESTOR: Kind.INVESTOR_CALCULATION}
-"""What each side says of the block trade, and of the money of each fund."""
+"""Each role's message kind for per-fund amounts; FIRST has its kind for the block trade."""
 
 Document = dict[str, Any]
 
 
 @dataclass(frozen=True)
 class Saying:
-    """What one native message may say at once. label: in words, for the head of a column or an example."""
+    """Canonical messages that one native message may carry together. label: a heading for the example."""
 
     label: str
     messages: tuple[Message, ...]
 
 
 class Deal:
-    """The trade. own: the client's institution. other: whom it confirms with; itself if there is nobody."""
+    """An invented trade for examples. own: the client's institution. other: its counterparty, or itself."""
 
     def __init__(self, network: Network, own: Institution, day: datetime.date) -> None:
         mine = [r for r in network.relationships if own.lei in (r.broker, r.investor)]
@@ -56,11 +56,11 @@ class Deal:
         self._instrument = {name: code for name, code in known.items() if code}
 
     def party(self, role: Role) -> Institution:
-        """Who is the broker, and who the investor."""
+        """Return the institution that has this role in the trade."""
         return self.own if self.own.role is role else self.other
 
     def message(self, kind: Kind, reference: str, **more: Any) -> Message:
-        """One message about the trade. more: in the place of what it would say."""
+        """Build a canonical message about the trade. more: fields to override."""
         parties = {role.value: self._party(self.party(role)) for role in Role}
         said = {"kind": kind.value, "reference": reference, **parties, **self._content(kind), **more}
         return MESSAGE.validate_json(
@@ -68,11 +68,11 @@ class Deal:
         )
 
     def figures(self, *, rounded_up: bool = False) -> list[Document]:
-        """Each fund's money. rounded_up: the consumption tax, of which half a yen is left."""
+        """Build each fund's amounts. rounded_up: round the half yen of consumption tax up."""
         return [self._fund(account, 1 if rounded_up else 0) for account in self._accounts]
 
     def block(self, *, dearer: bool = False) -> Document:
-        """The whole trade. dearer: at a price that is one yen too high."""
+        """Build the block's quantity and price. dearer: make the price one yen too high."""
         price = {"value": str(PRICE + 1), "currency": "JPY"} if dearer else _price()
         return {"quantity": str(LOT * len(self._accounts)), "price": price}
 
@@ -119,7 +119,7 @@ class Deal:
 
 
 def sayings(deal: Deal) -> Iterator[Saying]:
-    """All that the client may want to say of the trade, the most usual first."""
+    """Yield every kind of submission that the client might make about the trade, most common first."""
     is_broker = deal.own.role is Role.BROKER
     block, figures = FIRST[deal.own.role], FIGURES[deal.own.role]
     one_fund = {"block": None, "funds": deal.figures()[:1]}

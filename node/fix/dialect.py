@@ -1,6 +1,6 @@
-"""Mappings of the client's own, where its codes differ from those that the shipped ones know.
+"""Draft client-specific mappings for codes that the shipped mappings do not know.
 
-The log shows codes, not what they mean. Where a code does not give its meaning away, a person fills it in.
+A log shows codes but not their meanings. Where a meaning cannot be guessed, a person fills it in.
 """
 
 import json
@@ -18,14 +18,14 @@ ASK = "?"
 
 
 class DialectMapping(PrintedModel):
-    """A mapping file that builds on a shipped one. name: of the file."""
+    """A drafted mapping file that extends a shipped one. name: the file name."""
 
     name: str
     text: str
 
 
 def dialect_of(client: Client, refused: Sequence[StillRefused]) -> Iterator[DialectMapping]:
-    """A draft for each message that has codes which its mapping does not know."""
+    """Draft a mapping for each message type that was rejected for unknown codes."""
     for native, name in client.settings.reads.items():
         unknown = [one for one in refused if one.type == native and one.rule is Rule.UNKNOWN_CODE]
         parts = [_changed(client.mapping(name), one.field.split("/"), one.values) for one in unknown]

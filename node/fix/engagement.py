@@ -1,7 +1,7 @@
-"""Rules of engagement: what a client's FIX team has to know before its engine is set up.
+"""Build the rules of engagement that a client's FIX team needs to set up its engine.
 
-All of it follows from the client's file, its mappings and the network's master data. What a message must have
-is found out by reading messages without it.
+They derive from the client's file, its mappings and the network's master data. Required tags are found by
+parsing messages without them.
 """
 
 import datetime
@@ -23,10 +23,10 @@ from node.network.network_file import Network
 
 
 class TagRule(PrintedModel):
-    """One tag of a message.
+    """The specification of one tag in the rules of engagement.
 
-    place: with the groups that hold it, "78/79". needed_in: the numbers of the variants that need it, from 1.
-    standard: the FIX standard asks for it always. codes: those that are told apart, with their meaning.
+    place: its path, "78/79". needed_in: the variants that require it, numbered from 1. standard: the FIX
+    standard always requires it. codes: the recognized codes, with their meanings.
     """
 
     place: str
@@ -38,7 +38,7 @@ class TagRule(PrintedModel):
 
 
 class MessageRule(PrintedModel):
-    """A message type. variants: what a client may say with it. purpose: of one that the client receives."""
+    """The specification of one message type. variants: its uses by the client. purpose: if outbound."""
 
     type: str
     name: str
@@ -48,21 +48,21 @@ class MessageRule(PrintedModel):
 
 
 class SpokenMessage(PrintedModel):
-    """by: "client" or "node". raw: with "|" for the separator."""
+    """One message of the sample conversation. by: "client" or "node". raw: with "|" as separator."""
 
     by: str
     raw: str
 
 
 class PlayedScene(PrintedModel):
-    """A part of the conversation."""
+    """One titled step of the sample conversation, as printed in the rules of engagement."""
 
     title: str
     messages: tuple[SpokenMessage, ...]
 
 
 class Named(PrintedModel):
-    """An institution with all codes by which messages may name it (448)."""
+    """An institution with all codes that may identify it in PartyID (448)."""
 
     name: str
     role: str
@@ -72,7 +72,7 @@ class Named(PrintedModel):
 
 
 class Engagement(PrintedModel):
-    """The whole document. parties: the client's institution, and those that it confirms trades with."""
+    """A FIX client's rules of engagement. parties: its institution and its counterparties."""
 
     client: str
     institution: str
@@ -86,7 +86,7 @@ class Engagement(PrintedModel):
 
 
 def engagement(speaking: FixClient, client: Client, network: Network, provider: str) -> Engagement:
-    """The rules of engagement of one client. provider: the SP."""
+    """Build the rules of engagement for one client. provider: the service provider's name."""
     deal = Deal(network, client.institution, datetime.date.today())  # noqa: DTZ011 any recent day does
     header = speaking.header(1, "20261120-06:30:00.000", by_client=True)
     sampler = ExampleMaker(client, speaking.codec, deal, header)
@@ -132,7 +132,7 @@ class _Rules:
         self._deal = deal
 
     def sent(self) -> Iterator[MessageRule]:
-        """What the client may send."""
+        """Yield the specifications of the messages that the client may send."""
         for native, mapping in self._client.reads.items():
             made = (self._sampler.example(native, saying) for saying in sayings(self._deal))
             examples = [example for example in made if example is not None]
@@ -149,7 +149,7 @@ class _Rules:
             )
 
     def received(self) -> Iterator[MessageRule]:
-        """What the node may send to the client, with what for."""
+        """Yield the specifications of the messages that the node may send, with their purposes."""
         for name, purposes in self._purposes().items():
             mapping = self._client.mapping(name)
             yield MessageRule(

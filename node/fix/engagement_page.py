@@ -10,7 +10,7 @@ _CODES_SHOWN_MAX = 20
 
 
 def page_of(rules: Engagement, dictionaries: Sequence[str]) -> str:
-    """The page. dictionaries: the names of the data dictionaries that lie beside it."""
+    """Render rules of engagement as Markdown. dictionaries: the data dictionary files to mention."""
     parts = [*_head(rules, dictionaries), *_session(rules), *_parties(rules), *_overview(rules)]
     parts.append("## What you send\n")
     parts.append(_LEGEND)

@@ -1,4 +1,4 @@
-"""What a recorded log says about a client: who speaks, and the values of every tag with their lines."""
+"""Extract facts from a recorded FIX log: who the client is, and each tag's values and lines."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
@@ -16,51 +16,51 @@ _FIELDS_READ = 40  # the header, and the whole of a logon
 
 
 class NoClientError(YakujoError):
-    """The log does not tell whose file is wanted; the text says what to add."""
+    """The client cannot be identified in the log; the text says what to add."""
 
 
 @dataclass(frozen=True, slots=True)
 class RecordedHeader:
-    """One message of the log. fields: the first of them, which are the header, and the whole of a logon."""
+    """A logged FIX message with its leading fields parsed: enough for the header, or a whole logon."""
 
     recorded: Recorded
     fields: Mapping[str, str]
 
     @classmethod
     def of(cls, recorded: Recorded) -> "RecordedHeader":
-        """The message with its first fields read."""
+        """Parse the leading fields of a logged message."""
         pairs = recorded.raw.split(b"\x01", _FIELDS_READ)[:_FIELDS_READ]
         texts = [pair.decode("ascii", "replace").partition("=") for pair in reversed(pairs)]
         return cls(recorded, {tag: value for tag, _, value in texts})
 
     def value(self, tag: str) -> str:
-        """The first value of a tag; empty where it is not among the first fields."""
+        """Return a tag's first value; empty if it is not among the leading fields."""
         return self.fields.get(tag, "")
 
     @property
     def type(self) -> str:
-        """Tag 35."""
+        """The MsgType (35)."""
         return self.value("35")
 
     @property
     def sender(self) -> str:
-        """Tag 49."""
+        """The SenderCompID (49)."""
         return self.value("49")
 
     @property
     def target(self) -> str:
-        """Tag 56."""
+        """The TargetCompID (56)."""
         return self.value("56")
 
     @property
     def begin_string(self) -> str:
-        """Tag 8."""
+        """The BeginString (8)."""
         return self.value("8")
 
 
 @dataclass(frozen=True, slots=True)
 class ObservedMessage:
-    """A message with its fields, as the client's codec reads them."""
+    """A logged FIX message with all its fields, decoded by the client's codec."""
 
     heard: RecordedHeader
     fields: Fields
@@ -68,7 +68,7 @@ class ObservedMessage:
 
 @dataclass(slots=True)
 class TagValues:
-    """The values of one tag. line: the first one. messages: in how many it stands."""
+    """The values of one tag in a log. line: its first occurrence. messages: how many contain it."""
 
     line: int
     values: Counter[str] = field(default_factory=Counter)
@@ -77,7 +77,7 @@ class TagValues:
 
 @dataclass(frozen=True)
 class Parties:
-    """The client and the other side, by their CompIDs. certain: nobody else in the log could be meant."""
+    """The CompIDs of the client and its peer in a log. certain: no other sender could be the client."""
 
     client: str
     other: str
@@ -86,9 +86,9 @@ class Parties:
 
 
 def parties_in(heard: Iterable[RecordedHeader], wanted: str = "") -> Parties:
-    """Whose log it is: who sends most of what only clients send. wanted: its CompID, where that is known.
+    """Identify the client in a log: the main sender of client message types. wanted: its CompID, if known.
 
-    Raises NoClientError where nobody sends such a message, or not who is wanted.
+    Raises NoClientError if nobody, or not `wanted`, sends such a message.
     """
     said: Counter[tuple[str, str, Role]] = Counter()
     senders = set()
@@ -107,11 +107,11 @@ def parties_in(heard: Iterable[RecordedHeader], wanted: str = "") -> Parties:
 
 
 Evidence = dict[str, TagValues]
-"""Every tag by its place, "78/79"."""
+"""The values of every tag, by its path: "78/79"."""
 
 
 def evidence(messages: Iterable[ObservedMessage]) -> Evidence:
-    """What stands in some messages."""
+    """Collect the values of every tag in the messages, by tag path."""
     found: Evidence = {}
     for one in messages:
         stands = set()

@@ -1,7 +1,7 @@
-"""Native messages that a client's mapping understands, made from the mapping itself.
+"""Generate example FIX messages that a client's mapping accepts.
 
-A mapping says how tags are read. Here it is used the other way round: each canonical value goes to the tag
-that it would be read from. What the message then still lacks, the node says itself when it reads it.
+The mapping is run in reverse: each canonical value goes to the tag that it would be read from. The node's own
+parser then reports which required tags are still missing.
 """
 
 import re
@@ -38,7 +38,7 @@ _SAMPLES = {
 
 @dataclass(frozen=True)
 class FixExample:
-    """A message as the client would send it. says: in words."""
+    """An example FIX message as the client would send it. says: a description of its purpose."""
 
     says: str
     kinds: tuple[Kind, ...]
@@ -46,7 +46,7 @@ class FixExample:
 
 
 class ExampleMaker:
-    """Makes examples for one client. header: the fields of its session, by tag."""
+    """A builder of example FIX messages for one client. header: its session fields, by tag."""
 
     def __init__(self, client: Client, codec: FixFormat, deal: Deal, header: Mapping[str, str]) -> None:
         self._client = client
@@ -55,7 +55,7 @@ class ExampleMaker:
         self._header = dict(header)
 
     def example(self, native: str, saying: Saying) -> FixExample | None:
-        """The message of type `native` that says this; None where the mapping has no way to say it."""
+        """Build a message of type `native` for a submission; None if the mapping cannot express it."""
         mapping, document = self._client.reads[native], Tree()
         for message in saying.messages:
             document |= message.model_dump(mode="python", exclude_none=True)
@@ -69,7 +69,7 @@ class ExampleMaker:
         return None
 
     def read(self, decoded: Decoded) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
-        """What the node makes of a message, from its bytes on, and what it has against it."""
+        """Encode and parse a message as the node would; return its canonical messages and problems."""
         (back,) = self._codec.decode(self._codec.encode((decoded,)))
         name = self._client.settings.reads[decoded.message]
         mapping = self._client.mapping(name)
@@ -89,7 +89,7 @@ class ExampleMaker:
         return None
 
     def objections(self, decoded: Decoded) -> tuple[Problem, ...]:
-        """What the standard has against a message."""
+        """Return a message's violations of the FIX standard."""
         (back,) = self._codec.decode(self._codec.encode((decoded,)))
         return back.objections
 
@@ -122,7 +122,7 @@ class ExampleMaker:
 
 
 def _sample(member: FieldOrGroup, usual: Sequence[str] = ()) -> Any:
-    """What may stand in a field; of a group, an entry with what it must hold. usual: codes to choose from."""
+    """Return a sample value; for a group, one entry with its required tags. usual: preferred codes."""
     if member.group is None:
         return next(iter((*usual, *member.codes)), _SAMPLES.get(member.type, "[N/A]"))
     needed = member.group.required or (member.group.first,)
@@ -149,7 +149,7 @@ def _variants(mapping: MappingFile, kinds: Sequence[Kind]) -> Iterator[Tree]:
 
 
 def _rank(place: str) -> Callable[[str], int]:
-    """What sorts the codes of a place: those of everyday messages first, the others as they stand."""
+    """Return a sort key that puts a tag's common codes first and keeps the others' order."""
     usual = _EVERYDAY.get(place, ())
     return lambda code: usual.index(code) if code in usual else len(usual)
 
@@ -230,7 +230,7 @@ def _fulfilled(rule: FieldRule, native: Tree) -> bool:
 
 
 def gist(messages: Sequence[Message]) -> list[tuple[Any, ...]]:
-    """What messages are about and decide, and for how many funds. A cancellation replaces nothing."""
+    """Reduce messages to kind, references, decision and fund count. A cancellation replaces nothing."""
     return [
         (
             message.kind,

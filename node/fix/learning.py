@@ -1,4 +1,4 @@
-"""`yakujo fix learn`: a client's file from a recorded log, and what the node would still reject."""
+"""`yakujo fix learn`: draft a client's file from a recorded log, and list what would still be rejected."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -26,12 +26,11 @@ _SOMEBODY = {Role.BROKER: "YAKUJOTRIALBROKER023", Role.INVESTOR: "YAKUJOTRIALFUN
 
 
 class Learned(PrintedModel):
-    """All that a log taught.
+    """The result of `fix learn`: a drafted client's file and the findings from the log.
 
-    messages: how many it has. sent: how many business messages of the client; read: how many of these were
-    read. cut: lines of messages without an end. mended: lines of messages whose length or checksum did not
-    fit. master_data: whether parties, securities and funds were looked up. file: the proposed client's file.
-    dialect: mappings of its own.
+    messages, sent, read: counts of all messages, the client's business messages, and those parsed. cut: lines
+    of truncated messages. mended: lines with a wrong length or checksum. master_data: whether parties,
+    securities and funds were looked up. file: the drafted text. dialect: client-specific mappings.
     """
 
     messages: int
@@ -48,9 +47,9 @@ class Learned(PrintedModel):
 
 
 def learned_from(path: Path, node: NodeSettings | None, sender: str = "", institution: str = "") -> Learned:
-    """What a log teaches. node: in whose network parties, securities and funds are looked up.
+    """Analyze a FIX log and draft the client's file. node: supplies the master data.
 
-    sender: the client's CompID, if known. institution: its LEI, if known. Raises LogFileError, NoClientError,
+    sender, institution: the client's CompID and LEI, if known. Raises LogFileError, NoClientError,
     NoExampleError.
     """
     network = network_now(node) if node is not None else None

@@ -1,4 +1,4 @@
-"""What a client's messages in a log teach: each thing with how sure it is and where it was seen."""
+"""Infer a client's FIX conventions from its logged messages, each with a confidence and a log line."""
 
 import re
 from collections import Counter
@@ -25,7 +25,7 @@ _KINDS = {
 
 
 class Sure(StrEnum):
-    """How far a lesson can be relied on."""
+    """The confidence in a fact inferred from a FIX log."""
 
     CERTAIN = "certain"  # the log says it, and nothing else
     LIKELY = "likely"  # most of the log says it
@@ -33,7 +33,7 @@ class Sure(StrEnum):
 
 
 class Lesson(PrintedModel):
-    """what: the subject. text: what was learned. line: where the log says it first, if it does."""
+    """A convention inferred from a FIX log. what: the topic. line: its first evidence, if any."""
 
     what: str
     text: str
@@ -42,7 +42,7 @@ class Lesson(PrintedModel):
 
 
 def lessons_of(messages: Sequence[ObservedMessage], dictionary: FixDictionary) -> Iterator[Lesson]:
-    """The client's conventions, by its own messages."""
+    """Yield a client's conventions: custom tags and codes, identifiers, precision, charsets, routing."""
     for kind in dict.fromkeys(one.heard.type for one in messages):
         found = evidence(one for one in messages if one.heard.type == kind)
         yield from _own_tags(kind, found, dictionary)
@@ -83,7 +83,7 @@ def _renamed_codes(kind: str, found: Evidence, level: DictionaryLevel) -> Iterat
 
 
 def _parties(messages: Sequence[ObservedMessage]) -> Iterator[Lesson]:
-    """Who is named in which role, by which kind of code."""
+    """Yield the party identifiers seen for each PartyRole and PartyIDSource."""
     named: dict[tuple[str, str], TagValues] = {}
     for one in messages:
         for entry in _entries(one.fields, "453"):

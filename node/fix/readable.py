@@ -1,6 +1,6 @@
-"""A FIX message as a person reads it: fields with their names, codes with their meaning, groups as lists.
+"""Present a FIX message for people: named fields, explained codes and nested groups.
 
-All that was sent is shown, in its order, also what the dialect does not know: a log does not judge.
+Every field is shown in the order sent, including those that the dialect does not know.
 """
 
 from collections.abc import Iterator, Sequence
@@ -16,7 +16,7 @@ _DEEPER = 6  # characters that the entries of a group stand further in
 
 
 class ReadableField(PrintedModel):
-    """One field. meaning: of its code, in words. entries: of a group, None for other fields."""
+    """A FIX field for display. meaning: its code in words. entries: a group's entries, else None."""
 
     tag: str
     name: str
@@ -26,7 +26,7 @@ class ReadableField(PrintedModel):
 
 
 class ReadableMessage(PrintedModel):
-    """type: the value of tag 35. name: of that type, empty where the dialect does not know it."""
+    """A FIX message for display. type: tag 35. name: the type's name; empty if unknown."""
 
     type: str
     name: str
@@ -34,7 +34,7 @@ class ReadableMessage(PrintedModel):
 
 
 def readable(raw: bytes, codec: FixFormat) -> ReadableMessage:
-    """What `raw` says, as far as it consists of tags and values."""
+    """Parse `raw` leniently into a message with field names and code meanings."""
     pairs, _ = pairs_of(raw, codec.dictionary, codec.charset, FixFindings()) if raw else ([], True)
     kind = next((value for tag, _, value in pairs if tag == "35"), "")
     content = [pair for pair in pairs if pair[0] not in FRAMING]
@@ -44,7 +44,7 @@ def readable(raw: bytes, codec: FixFormat) -> ReadableMessage:
 
 
 def lines(fields: Sequence[ReadableField], indent: int = 0) -> Iterator[str]:
-    """The fields, one a line; the entries of a group stand below it, further in."""
+    """Yield one line for each field, with group entries indented below their count."""
     for field in fields:
         meaning = f" ({field.meaning})" if field.meaning else ""
         yield f"{' ' * indent}{field.tag:>5} {field.name:<24} {field.value}{meaning}".rstrip()

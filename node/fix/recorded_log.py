@@ -1,8 +1,8 @@
-"""FIX messages in a recorded log, whatever it looks like.
+"""Extract FIX messages from a recorded log of any form.
 
-Engines write one message a line, with or without a time before it. People send a part of that by mail, copied
-from a terminal or saved by an editor: then the separator is |, ^A or <SOH>, long lines are wrapped, the file
-is UTF-16, and the last message ends in the middle. What stands between the first two fields is the separator.
+Engines write one message a line, with or without a timestamp. In excerpts from mail, terminals or editors,
+the separator may be |, ^A or <SOH>, lines may be wrapped, the file may be UTF-16, and the last message may be
+truncated. The separator is taken from between the first two fields.
 """
 
 import gzip
@@ -35,9 +35,9 @@ class LogFileError(YakujoError):
 
 @dataclass(frozen=True, slots=True)
 class Recorded:
-    """A message as its engine sent it. line: in the file, from 1.
+    """A FIX message extracted from a log. line: its line in the file, from 1.
 
-    mended: its length or checksum did not fit any more, as a log that hides passwords leaves it.
+    mended: its length or checksum was wrong, as happens when a log masks passwords.
     """
 
     line: int
@@ -47,14 +47,14 @@ class Recorded:
 
 @dataclass(frozen=True, slots=True)
 class Recording:
-    """All of a file. cut: the lines of messages without an end."""
+    """All FIX messages extracted from a log. cut: the lines of truncated messages."""
 
     messages: tuple[Recorded, ...]
     cut: tuple[int, ...]
 
 
 def recording_in(path: Path) -> Recording:
-    """The messages in a file. Raises LogFileError where there are none."""
+    """Read the FIX messages in a log file. Raises LogFileError if there are none."""
     try:
         data = path.read_bytes() if path.stat().st_size <= BYTES_MAX else b""
     except OSError as error:
@@ -69,7 +69,7 @@ def recording_in(path: Path) -> Recording:
 
 
 def recording(data: bytes) -> Recording:
-    """The messages in the text of a log."""
+    """Extract the FIX messages from a log's bytes."""
     ends = [found.end() for found in re.finditer(rb"\r\n|\r|\n", data)]
     starts = [found.start() for found in _BEGIN.finditer(data)]
     messages, cut = [], []
@@ -107,7 +107,7 @@ def _encoded(text: str) -> bytes:
 
 
 def _message(text: bytes) -> tuple[bytes, bool] | None:
-    """What stands from a BeginString to the CheckSum, and whether it was mended; None where it is cut off."""
+    """Return the message from BeginString to CheckSum and whether it was repaired; None if truncated."""
     first: bytes | None = None
     for broken in (None, _WRAPPED, _BROKEN):
         found = _read(broken.sub(b"", text) if broken else text)
@@ -140,7 +140,7 @@ def _joined(text: bytes, sign: bytes) -> bytes:
 
 
 def is_sound(raw: bytes) -> bool:
-    """Whether a message's length and checksum fit. Some engines write the length with leading zeros."""
+    """Return whether a message's BodyLength and CheckSum are right; the length may have leading zeros."""
     before, _, said = raw.rpartition(b"10=")
     length, body = before.split(_SOH, 2)[1:] if before.count(_SOH) > 1 else (b"", b"")
     total = b"%03d\x01" % checksum(before)
@@ -148,7 +148,7 @@ def is_sound(raw: bytes) -> bool:
 
 
 def framed(raw: bytes) -> bytes:
-    """The message with the length and the checksum that belong to it."""
+    """Return the message with its BodyLength and CheckSum recomputed."""
     head, _, rest = raw.partition(_SOH)
     body = rest.partition(_SOH)[2]
     body = body[: body.rfind(b"10=")]

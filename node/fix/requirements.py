@@ -1,4 +1,4 @@
-"""Which tags a message must have: found out by leaving each of them out and having the node read the rest."""
+"""Find the tags that a message requires, by omitting each in turn and parsing the rest."""
 
 from collections.abc import Iterator
 
@@ -7,7 +7,7 @@ from node.fix.examples import ExampleMaker, FixExample, gist
 
 
 def needed_places(sampler: ExampleMaker, example: FixExample) -> frozenset[str]:
-    """The places without which the node would refuse the message, or understand something else."""
+    """Return the tag paths without which the node would reject the example or read it differently."""
     whole = gist(sampler.read(example.decoded)[0])
     found = set()
     for place in dict.fromkeys(places_in(example.decoded.fields)):
@@ -19,7 +19,7 @@ def needed_places(sampler: ExampleMaker, example: FixExample) -> frozenset[str]:
 
 
 def places_in(fields: Fields, outside: str = "") -> Iterator[str]:
-    """The places of all fields, those in a group under its count: "78", "78/79"."""
+    """Yield the path of every field, with group members under their count tag: "78", "78/79"."""
     for tag, value in fields.items():
         yield outside + tag
         for entry in value if isinstance(value, list) else ():
@@ -27,7 +27,7 @@ def places_in(fields: Fields, outside: str = "") -> Iterator[str]:
 
 
 def without(fields: Fields, place: list[str]) -> Fields:
-    """`fields` without what stands at a place, in all entries of its group."""
+    """Return `fields` without the tag at a path, in every entry of its group."""
     tag, *rest = place
     if not rest:
         return {name: value for name, value in fields.items() if name != tag}

@@ -1,4 +1,4 @@
-"""Passwords in FIX messages: whatever is shown or written of a message goes through here first."""
+"""Mask passwords in FIX messages before they are shown or written anywhere."""
 
 import re
 
@@ -13,7 +13,7 @@ _LOGON_DATA = re.compile(rb"(?<![^\x01])(?:95=(\d{1,9})\x01)?96=")
 
 
 def without_passwords(raw: bytes) -> bytes:
-    """`raw` with HIDDEN for each password: the values of 554, 925, 1402, 1404, and of 96 in a logon."""
+    """Replace each password with HIDDEN: the values of 554, 925, 1402, 1404, and of 96 in a logon."""
     patterns = (_PASSWORD, _ENCRYPTED, *((_LOGON_DATA,) if _LOGON.search(raw) else ()))
     for pattern in patterns:
         raw = _hidden(raw, pattern)

@@ -1,4 +1,4 @@
-"""The settings of a FIX session as the client's FIX team has to know them, without secrets and paths."""
+"""Describe a FIX session's settings for the client's FIX team, without secrets or paths."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -20,14 +20,14 @@ _TOLD = frozenset(
 
 
 class Fact(PrintedModel):
-    """One line of the session's table."""
+    """One row of the session table in the rules of engagement: a label and its text."""
 
     what: str
     text: str
 
 
 def session_facts(speaking: FixClient) -> Iterator[Fact]:
-    """All that both engines have to agree on, in the order in which they are set up."""
+    """Yield the session settings that both engines must agree on, in setup order."""
     session = speaking.session
     if session is None:
         yield Fact(what="Transport", text="each message is a file of its own")
@@ -49,7 +49,7 @@ def session_facts(speaking: FixClient) -> Iterator[Fact]:
 
 
 def _access(session: FixLinkSettings) -> Iterator[Fact]:
-    """How both prove who they are."""
+    """Yield the encryption and authentication settings."""
     if session.tls is None:
         yield Fact(what="Encryption", text="none by us: use a leased line or a VPN")
     else:
@@ -82,7 +82,7 @@ def _numbers(session: FixLinkSettings) -> str:
 
 
 def _others(session: FixLinkSettings) -> Iterator[Fact]:
-    """What else is set, by the names of the settings."""
+    """Yield the remaining non-empty settings under their own names."""
     for name in type(session).model_fields:
         value = getattr(session, name)
         if name in _TOLD or value in (None, (), "", False):

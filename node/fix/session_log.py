@@ -1,7 +1,7 @@
-"""What came from a FIX client and what went to it, from the node's store.
+"""Query the node's store for the messages exchanged with a FIX client.
 
-The store has every business message as it came, and every answer and copy. Logons, heartbeats and resend
-requests stay with the FIX engine, but for those that it has rejected.
+The store has every business message as received, and every answer and copy. Logons, heartbeats and resend
+requests stay with the FIX engine, unless it rejected them.
 """
 
 import heapq
@@ -26,19 +26,18 @@ _AGAIN_MAX = 24 * 3_600_000_000  # microseconds: what was queued earlier is seld
 
 
 class Direction(StrEnum):
-    """As the node sees it."""
+    """The direction of a FIX message, seen from the node."""
 
     IN = "in"
     OUT = "out"
 
 
 class LoggedMessage(PrintedModel):
-    """A message of a session.
+    """One inbound or outbound message in the output of `fix log`.
 
-    time: when the node had it on disk, or the session took it last. waits: it is queued since then.
-    queued: when the node had an answer ready; None of what came.
-    id: its name for `yakujo trace`. number: its sequence number; None of what has none, or had it before the
-    numbers last began at 1. raw: its text with "|" for the separator.
+    time: when it was stored, or last taken by the session. waits: it has been queued since then. queued: when
+    an answer was ready; None if inbound. id: for `yakujo trace`. number: its sequence number; None if it has
+    none or predates the last reset. raw: its text, with "|" as separator.
     """
 
     time: datetime
@@ -53,9 +52,9 @@ class LoggedMessage(PrintedModel):
 
 @dataclass(frozen=True)
 class Wanted:
-    """Which messages to show.
+    """The filters of `fix log`.
 
-    types: values of tag 35, or their names. reference: the whole value of some field.
+    types: values of tag 35, or their names. reference: the whole value of any field.
     """
 
     since: datetime | None = None
@@ -67,7 +66,7 @@ class Wanted:
 
 
 def session_log(view: View, client: FixClient, wanted: Wanted) -> list[LoggedMessage]:
-    """The last messages that are wanted, in the order of their times."""
+    """Return a client's latest messages that match the query, oldest first."""
     directions = [wanted.direction] if wanted.direction else list(Direction)
     rows = heapq.merge(*(_rows(view, client, each, wanted) for each in directions), reverse=True)
     numbers = client.numbers_sent(view.settings.data_folder)
@@ -97,7 +96,7 @@ def _rows(view: View, client: FixClient, direction: Direction, wanted: Wanted) -
 
 
 def _may_be(row: _StoredMessage, wanted: Wanted) -> bool:
-    """What can be told without reading the message."""
+    """Apply the filters that need no decoding of the message."""
     if wanted.until and row.time > _microseconds(wanted.until):
         return False
     return not wanted.reference or b"=" + wanted.reference.encode() + _SOH in row.raw

@@ -1,7 +1,7 @@
-"""A trade between a client and a counterparty, played in memory: every message as the wire would have it.
+"""Simulate a trade between a client and a counterparty in memory, recording each FIX message.
 
-The client's own mapping, the network's master data and rules, and the matching that judges real trades make
-all of it. Nothing is stored or sent.
+The simulation uses the client's mapping, the network's master data and rules, and the real matching. Nothing
+is stored or sent.
 """
 
 import datetime
@@ -36,14 +36,14 @@ _OPENS = datetime.time(15, 40)
 
 @dataclass(frozen=True)
 class Spoken:
-    """A message on the wire. by_client: or else by the node."""
+    """A raw FIX message in a simulated conversation. by_client: False if the node sent it."""
 
     by_client: bool
     raw: bytes
 
 
 class PlayedTrade:
-    """The trade so far. What is said goes to the matching at once, and the nodes of both sides agree."""
+    """An in-memory simulation of one trade. Messages are matched at once, and both nodes agree."""
 
     def __init__(self, speaking: FixClient, client: Client, network: Network, deal: Deal) -> None:
         self._speaking = speaking
@@ -63,7 +63,7 @@ class PlayedTrade:
         self.spoken: list[Spoken] = []
 
     def logon(self) -> None:
-        """Both engines begin."""
+        """Record the Logon messages of both engines."""
         body: Fields = {"98": "0", "108": str(self._speaking.heartbeat_seconds)}
         version = {"1137": "9"} if self._speaking.codec.begin_string.startswith("FIXT") else {}
         session = self._speaking.session
@@ -73,7 +73,7 @@ class PlayedTrade:
             self._put(Decoded("A", {**body, **version, **proof}), by_client=by_client)
 
     def client_says(self, decoded: Decoded) -> AnswerStatus | None:
-        """The client sends a message, and the node answers. What it is told last, if anything."""
+        """Send a client's message and record the answers; return the last answer's status, if any."""
         raw = self._put(decoded, by_client=True)
         source = hashlib.sha256(raw).hexdigest()
         name = self._client.settings.reads[decoded.message]
@@ -89,7 +89,7 @@ class PlayedTrade:
         return last
 
     def other_says(self, *messages: Message) -> AnswerStatus | None:
-        """The counterparty says something, in whatever format."""
+        """Submit the counterparty's canonical messages; return the status of the client's last answer."""
         source = hashlib.sha256(canonical_bytes(messages[0])).hexdigest()
         resolved = tuple(self._directory.resolve(message)[0] for message in messages)
         return self._submit(Submission(sender=self._deal.other.lei, source=source, messages=resolved))
@@ -124,7 +124,7 @@ class PlayedTrade:
             self._put(decoded, by_client=False)
 
     def _put(self, decoded: Decoded, *, by_client: bool) -> bytes:
-        """Have a message go over the wire, with its header and the time of the conversation."""
+        """Encode and record a message, with its header and the simulated time."""
         codec, self._now = self._speaking.codec, self._now + _PAUSE
         time = f"{self._now.astimezone(UTC):%Y%m%d-%H:%M:%S}.000"
         header = self._speaking.header(self._numbers[by_client], time, by_client=by_client)

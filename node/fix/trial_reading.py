@@ -1,4 +1,4 @@
-"""Recorded messages read as the node would read them from a client with the proposed settings."""
+"""Parse recorded messages as the node would for a client with the proposed settings."""
 
 import hashlib
 import re
@@ -20,10 +20,9 @@ _OF_MASTER_DATA = (Rule.UNKNOWN_PARTY, Rule.UNKNOWN_INSTRUMENT, Rule.UNKNOWN_ACC
 
 
 class StillRefused(PrintedModel):
-    """A cause for which the node would reject messages.
+    """One reason why the node would reject logged messages.
 
-    field: without the numbers of entries. values: some that it has. line: of the first such message.
-    messages: how many there are.
+    field: without entry numbers. values: examples. line: of the first such message. messages: their count.
     """
 
     type: str
@@ -36,7 +35,7 @@ class StillRefused(PrintedModel):
 
 
 class TrialReading:
-    """Reads messages one by one. master_data: whether parties, securities and funds are looked up."""
+    """A dry-run parser of a client's messages. master_data: look up parties, securities and funds."""
 
     def __init__(self, client: Client, network: Network, *, master_data: bool) -> None:
         self.client = client
@@ -48,7 +47,7 @@ class TrialReading:
         self._parts: dict[str, dict[int, UnresolvedMessage]] = {}  # of messages that are said by several
 
     def refused(self, messages: Iterable[RecordedHeader]) -> list[StillRefused]:
-        """Why messages would be rejected, the most frequent cause first."""
+        """List the reasons why the messages would be rejected, most frequent first."""
         found: dict[tuple[str, str, Rule], StillRefused] = {}
         for one in messages:
             for problem in self._problems(one):
@@ -62,17 +61,17 @@ class TrialReading:
                 yield from (p for p in item.answer.problems if self._counts(p))
 
     def items(self, raw: bytes) -> Iterator[Item]:
-        """What a message says, and what it completes; nothing while other parts of it are missing."""
+        """Parse raw bytes into items; a fragment yields nothing until its message is complete."""
         for item in self._parser.items(self.client, hashlib.sha256(raw).hexdigest(), raw):
             yield from self._whole(item) if isinstance(item, UnresolvedMessage) else (item,)
 
     @property
     def incomplete(self) -> int:
-        """How many parts of messages wait for others."""
+        """The number of fragments that still wait for the rest of their message."""
         return sum(len(held) for held in self._parts.values())
 
     def _whole(self, item: UnresolvedMessage) -> Iterable[Item]:
-        """What a message says that cannot be read alone; nothing while parts of it are missing."""
+        """Parse a message that needs context; return nothing while fragments are missing."""
         is_part = self.client.is_part(item.name, item.decoded)
         parts = self._together(item) if is_part else [item]
         if not parts:
@@ -81,7 +80,7 @@ class TrialReading:
         return self._parser.read(self.client, item.name, decoded, item.source, self._other)
 
     def _together(self, item: UnresolvedMessage) -> list[UnresolvedMessage]:
-        """All parts of a message, once the last of them has come; until then nothing."""
+        """Hold a fragment, and return all fragments once the last has arrived."""
         rule = self.client.mapping(item.name).parts
         assert rule is not None
         if rule.last:

@@ -1,6 +1,6 @@
-"""Which tags a mapping reads or writes, and with which codes.
+"""Find the tags and codes that a mapping reads or writes.
 
-A place is the path of tags from the message to the field, without what chooses among entries: "78/136/137".
+A place is the path of tags from the message to the field, without entry selectors: "78/136/137".
 """
 
 import re
@@ -14,9 +14,9 @@ _ORDINARY = re.compile(r"\d+")
 
 @dataclass
 class Use:
-    """What a mapping has to do with one place. means: the canonical fields that it joins with it.
+    """A mapping's use of one tag. means: the canonical fields that it is mapped to.
 
-    codes: those that it tells apart, with what they mean; nothing where the standard's word says it.
+    codes: the recognized codes with their meanings; no meaning where the standard's name suffices.
     """
 
     means: dict[str, None] = field(default_factory=dict)
@@ -27,7 +27,7 @@ Vocabulary = dict[str, Use]
 
 
 def read_by(mapping: MappingFile) -> Vocabulary:
-    """What the mapping reads."""
+    """Return the tags and codes that a mapping reads, by tag path."""
     found: Vocabulary = {}
     for says in mapping.says:
         _conditions(found, says.when, ())
@@ -36,7 +36,7 @@ def read_by(mapping: MappingFile) -> Vocabulary:
 
 
 def written_by(mapping: MappingFile) -> Vocabulary:
-    """What the mapping writes."""
+    """Return the tags and codes that a mapping writes, by tag path."""
     found: Vocabulary = {}
     _walk(found, mapping, (), reading=False)
     return found

@@ -1,8 +1,8 @@
-"""What operators and institutions propose, sign and submit to change the network, and what became of it.
+"""Governance acts: the votes and signed statements with which members and institutions change the network.
 
-statements, master_files    acts, made and signed
-documents                   what two sides agree on by an act
-act_submission              puts an act on the ledger and follows it
-decisions, membership       what was proposed and decided; who is in the network
-key_grants                  past days for an auditor, or for an institution's next service provider
+statements, master_files    build and sign acts
+documents                   the documents that two sides agree on by an act
+act_submission              puts an act on the ledger and waits for its outcome
+decisions, membership       report proposals, decisions, members and institutions
+key_grants                  grant past days to an auditor or an institution's next service provider
 """

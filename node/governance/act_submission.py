@@ -1,15 +1,6 @@
-"""Acts and other public entries, brought into the outbox by another process than the node's, and followed.
+"""Queue governance acts and other public entries in the outbox from a command, and await their outcome.
 
-    submit_act(settings, act, wait)           one act; what became of it
-    submit_acts(settings, acts, wait)         several, all of them or none; what became of each
-    submit_entries(settings, entries, wait)   grants and the like; whether they are on the ledger
-
-The node may run or not. Where it runs, its publisher finds them within a second; where it does not, they go
-out when it is started next.
-
-    SubmissionError
-    ├── NoMemberError      what this node says does not count
-    └── ActPointlessError  the act would not count, as far as this node knows
+A running node publishes them within a second; a stopped node does so at its next start.
 """
 
 import datetime
@@ -52,23 +43,22 @@ Found = TypeVar("Found")
 
 
 class SubmissionError(YakujoError):
-    """Nothing was submitted; the message says why."""
+    """Raised when a governance act or entry was not submitted; the message says why."""
 
 
 class NoMemberError(SubmissionError):
-    """The SP is no member."""
+    """Raised when this node's service provider is not a member, and so cannot submit."""
 
 
 class ActPointlessError(SubmissionError):
-    """The act would not count."""
+    """Raised when a governance act would have no effect, as far as this node knows."""
 
 
 class Submitted(PrintedModel):
-    """What became of an act.
+    """The outcome of a submitted governance act.
 
-    position: where it stands, None while it waits in the outbox. in_effect: whether it holds from there on.
-    proposal, voted, needed: of a vote that is open, by which id others vote for the same, who has said so and
-    how many must. fault: why it does not count after all.
+    position: on the ledger; None while in the outbox. in_effect: it applies from there on. proposal, voted,
+    needed: an open vote's id, its voters and the number required. fault: why the act has no effect.
     """
 
     act: str
@@ -81,9 +71,9 @@ class Submitted(PrintedModel):
 
 
 class SubmittedList(Submitted):
-    """What became of a list that took several acts: position, votes and fault are those of its last part.
+    """The outcome of a list submitted as several acts. Position and votes are those of the last part.
 
-    in_effect: whether all of it holds. fault: of the first part that has one. parts: what became of each.
+    in_effect: all parts apply. fault: the first of any part. parts: the outcome of each.
     """
 
     parts: tuple[Submitted, ...]
@@ -92,7 +82,7 @@ class SubmittedList(Submitted):
 def submit_act(
     settings: NodeSettings, act: Act, wait_seconds: float, document: Document | None = None
 ) -> Submitted:
-    """Put an act on the ledger, after the document that it names. wait_seconds: for it, where the node runs.
+    """Submit a governance act, after the document that it names, and wait for it if the node runs.
 
     Raises SubmissionError, DocumentSubmissionError, StoreError.
     """
@@ -103,7 +93,7 @@ def submit_act(
 def submit_acts(
     settings: NodeSettings, acts: Sequence[Act], wait_seconds: float, document: Document | None = None
 ) -> list[Submitted]:
-    """The same of several, in their order. Where one of them would not count, none is submitted."""
+    """Submit governance acts in order and return their outcomes. If one would fail, submit none."""
     with reading(settings) as view:
         _check(view, acts)
         before = [entry for act in acts for entry in document_entries(view, act, document)]
@@ -126,7 +116,7 @@ def submit_acts(
 
 
 def submit_entries(settings: NodeSettings, entries: Sequence[Entry], wait_seconds: float) -> bool:
-    """Put public entries on the ledger; whether they are there now. Raises SubmissionError, StoreError."""
+    """Submit public entries; return whether they reached the ledger. Raises SubmissionError, StoreError."""
     with reading(settings) as view:
         _check_member(view, stored_register(view.connection, view.network))
     _queue(settings, entries)
@@ -139,7 +129,7 @@ def submit_entries(settings: NodeSettings, entries: Sequence[Entry], wait_second
 
 
 def _check(view: View, acts: Sequence[Act]) -> None:
-    """Raise where an act would not count as far as this node knows: better told now than by the ledger."""
+    """Raise if an act would have no effect as far as this node knows, before it reaches the ledger."""
     register = stored_register(view.connection, view.network)
     _check_member(view, register)
     today = datetime.datetime.now(ZoneInfo(view.network.time_zone)).date()
@@ -208,7 +198,7 @@ def _queue_beside(folder: Path, entries: Sequence[Entry]) -> bool:
         if seal_of(path).exists():
             return False
         with closing(connect(path)) as connection, _transaction(connection):
-            connection.execute("PRAGMA wal_autocheckpoint = 0")  # the node alone brings the log into the file
+            connection.execute("PRAGMA wal_autocheckpoint = 0")  # only the node checkpoints the log
             for entry in entries:
                 queue_public(connection, entry)
     return True
@@ -256,7 +246,7 @@ def _awaited(settings: NodeSettings, landed: Callable[[], Found | None], wait_se
 
 
 def _landed(view: View, register: Callable[[], Register], act: Act, after: int) -> Submitted | None:
-    """What became of an act that this node has put behind position `after`."""
+    """Return the outcome of an act submitted after position `after`; None while it is pending."""
     rows = each(
         view.connection,
         "SELECT position, in_effect, fault FROM act WHERE sp = ? AND act = ? AND position > ?"
@@ -279,7 +269,7 @@ def _landed(view: View, register: Callable[[], Register], act: Act, after: int) 
 
 
 def sentence(found: Submitted) -> str:
-    """What became of it, for people."""
+    """Describe the outcome of a governance act for the operator, with any votes still needed."""
     act = briefly(found.act)
     if found.position is None:
         return f"{act}: it waits in the outbox; `yakujo members` shows it once it is on the ledger"
@@ -295,7 +285,7 @@ def sentence(found: Submitted) -> str:
 
 
 def together(parts: Sequence[Submitted]) -> SubmittedList:
-    """What became of a list, from what became of its parts."""
+    """Combine the outcomes of a list's parts into one outcome."""
     last = parts[-1]
     return SubmittedList(
         act=f"a list in {len(parts)} parts" if len(parts) > 1 else last.act,
@@ -310,7 +300,7 @@ def together(parts: Sequence[Submitted]) -> SubmittedList:
 
 
 def summary(found: SubmittedList) -> str:
-    """The same for people."""
+    """Describe for the operator the outcome of a list that was submitted as several acts."""
     if len(found.parts) == 1:
         return sentence(found.parts[0])
     if lost := [one for one in found.parts if one.fault]:

@@ -1,9 +1,4 @@
-"""What custodians were told and have answered, said on the ledger by another process than the node's.
-
-heard_by_telephone(view, reference, person)      a cancellation that a person has heard of
-begins_or_ends(view, lei, begins=...)            that an institution instructs again, or no longer
-instruction_grants(view, lei, grantee)           the past, for an SP that acts for an institution since
-"""
+"""Build the ledger entries with which commands record custodian instructions and answers."""
 
 import datetime
 from collections.abc import Iterator, Sequence
@@ -36,9 +31,9 @@ _TOLD = """
 
 
 def heard_by_telephone(view: View, reference: str, person: str) -> list[KeyEntry | SealedEntry]:
-    """That a custodian has cancelled an instruction, as a person says: for all SPs of the institution.
+    """Build the entries that record a custodian's cancellation, confirmed to `person` by telephone.
 
-    reference: of the instruction, or of its cancellation. Raises SetupError where nobody waits for that.
+    reference: of the instruction or its cancellation. Raises SetupError unless a cancellation is awaited.
     """
     record = find_instruction(view.connection, reference)
     if record is None:
@@ -62,9 +57,9 @@ def heard_by_telephone(view: View, reference: str, person: str) -> list[KeyEntry
 
 
 def begins_or_ends(view: View, lei: str, *, begins: bool) -> DocumentEntry:
-    """That an institution instructs for what is agreed from now on, or no longer does.
+    """Build the entry by which an institution resumes or stops instructing custodians for new trades.
 
-    Raises SetupError where it says nothing new, or this node does not act for the institution.
+    Raises SetupError if it changes nothing, or this node does not act for the institution.
     """
     _check_served(view, lei)
     span = span_of(view.connection, lei)
@@ -78,9 +73,9 @@ def begins_or_ends(view: View, lei: str, *, begins: bool) -> DocumentEntry:
 
 
 def instruction_grants(view: View, lei: str, grantee: KeyOfDay) -> list[KeyEntry | SealedEntry]:
-    """All instructions of an institution with what became of them, for another SP that acts for it.
+    """Build entries that give another SP of an institution all its instructions and their answers.
 
-    They go with the days of their trades there, too. Raises SetupError where this node does not act for it.
+    They are destroyed with their trades' days there too. Raises SetupError unless this node acts for it.
     """
     by_day = dict[datetime.date, list[Told]]()
     for day, told in _told(view, lei):

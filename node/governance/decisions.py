@@ -1,7 +1,4 @@
-"""What members and institutions have proposed and decided, as a node's store has it.
-
-decisions_of(view) -> Decisions        proposal_of(register, prefix) -> Proposal
-"""
+"""Report the governance proposals and decisions in a node's store."""
 
 from node.base.printed import PrintedModel
 from node.governance.act_submission import SubmissionError
@@ -17,17 +14,17 @@ PREFIX_DIGITS_MIN = 4
 
 
 class WordShown(PrintedModel):
-    """Who has said it, and where: a member, or an institution by its LEI."""
+    """One approval of a proposal, and its ledger position. by: a member, or an institution's LEI."""
 
     by: str
     position: int
 
 
 class DecisionShown(PrintedModel):
-    """Something that several must say. kind: of its act. act: in words. needed: of the words.
+    """A governance proposal and its state. act: its description. said, needed: approvals given and required.
 
-    ended: where it was decided, withdrawn or left pointless. effective_from: the first position it holds for.
-    document: the id of what two sides agree on, which they alone can read.
+    ended: the position at which it was decided, withdrawn or made obsolete. effective_from: the first
+    position to which it applies. document: the id of the agreed document, which only its two sides can read.
     """
 
     id: str
@@ -42,17 +39,17 @@ class DecisionShown(PrintedModel):
 
 
 class ChoiceShown(PrintedModel):
-    """Which contract judges entries from a position on; None: nothing is decided from there on."""
+    """The matching version (`contract`) in force from a position on; None if matching is stopped."""
 
     since: int
     contract: str | None
 
 
 class Decisions(PrintedModel):
-    """All of them, in the order in which they were first proposed, and what they have led to.
+    """All governance proposals, in the order first proposed, and the settings that result.
 
-    contracts: by position, also those to come. installed: what each member says it has. quorums: how many
-    members must vote for what is of a kind, in words. deadlines, markets: of the network, in words.
+    contracts: matching versions by position, including future ones. installed: the versions that each member
+    reports. quorums: the votes needed per kind of act, as text. deadlines, markets: the network's, as text.
     """
 
     decisions: tuple[DecisionShown, ...]
@@ -64,7 +61,7 @@ class Decisions(PrintedModel):
 
 
 def decisions_of(view: View) -> Decisions:
-    """What has been proposed and decided, as this node knows it."""
+    """Read all governance proposals and decisions that this node knows."""
     register = stored_register(view.connection, view.network)
     members = len(register.now.members)
     return Decisions(
@@ -81,7 +78,7 @@ def decisions_of(view: View) -> Decisions:
 
 
 def proposal_of(register: Register, prefix: str, *, pending: bool = False) -> Proposal:
-    """The last proposal whose id begins so. pending: that is not decided yet. Raises SubmissionError."""
+    """Find the last proposal with an id prefix. pending: undecided ones only. Raises SubmissionError."""
     if len(prefix) < PREFIX_DIGITS_MIN:
         raise SubmissionError(
             f"give at least {PREFIX_DIGITS_MIN} digits of the id that `yakujo decisions` shows"

@@ -1,9 +1,6 @@
-"""The document that an act names: checked and sealed before the act, and read before others approve it.
+"""Handle the document that a governance act names: encrypt it for submission, or read it for approval.
 
-    document_entries(view, act, document)       what goes on the ledger before the act
-    agreed_document(view, act)                  what it names, for whoever is to approve it
-
-Nodes of the two sides alone can read it.
+Only the nodes of the two sides can read such a document.
 """
 
 import tomli_w
@@ -25,11 +22,11 @@ from node.setup.key_protection import protection
 
 
 class DocumentSubmissionError(YakujoError):
-    """A document cannot be put on the ledger, or must be; the message says what to do."""
+    """Raised when an act's document is missing or cannot be submitted; the message says what to do."""
 
 
 def document_entries(view: View, act: Act, document: Document | None) -> list[DocumentEntry]:
-    """What must stand on the ledger before an act. document: what it names, if it is not there yet.
+    """Return the encrypted document entry that must precede an act; none if it needs none or has it.
 
     Raises DocumentSubmissionError.
     """
@@ -47,7 +44,7 @@ def document_entries(view: View, act: Act, document: Document | None) -> list[Do
                 "the document that the statement names is not on the ledger, or this SP cannot read it: "
                 "give the document with --document"
             )
-        return []  # whether it is there, its readers know
+        return []  # only the two sides can tell whether it is there
     if not is_served:
         raise DocumentSubmissionError(
             f"{view.settings.sp} acts for neither side, so it may not read the document. Ask an SP of one "
@@ -73,9 +70,9 @@ def _check_is_named(act: Agreement, document: Document) -> None:
 
 
 def agreed_document(view: View, act: Agreement) -> Document:
-    """What an act names, to be looked at before it is approved.
+    """Decrypt and check the document that a proposed act names, for review before approval.
 
-    Raises SetupError where this node cannot read it, or it is not what the act says; KeyFileError.
+    Raises SetupError if this node cannot read it or it does not match the act; KeyFileError.
     """
     ring = KeyRing.load(view.settings.keys_folder, protection(view.settings))
     document = stored_document(view.connection, view.network.id, ring, bytes.fromhex(act.document))
@@ -95,18 +92,18 @@ def agreed_document(view: View, act: Agreement) -> Document:
 
 
 def _in_vain(view: View, document: Document) -> str | None:
-    """What rules ask for that the matching version does not have now."""
+    """Describe what the rules need that the current matching version lacks; None if nothing."""
     rules = rules_in(document)
     chosen = view.register.contracts.at(head(view.connection).size).contract
     return version_missing(rules.rules, chosen) if rules is not None else None
 
 
 def as_text(document: Document) -> bytes:
-    """A document for people: rules as TOML (conf/rules.toml), what else there is as it was given."""
+    """Format a document for reading: rules as TOML (conf/rules.toml), anything else unchanged."""
     rules = rules_in(document)
     return document.text if rules is None else written_rules(rules)
 
 
 def written_rules(rules: RulesDocument) -> bytes:
-    """A rules document as TOML, as `yakujo propose rules` takes it."""
+    """Format a rules document as the TOML that `yakujo propose rules` accepts."""
     return tomli_w.dumps(rules.model_dump(exclude_none=True, exclude_unset=True)).encode()

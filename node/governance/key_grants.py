@@ -1,15 +1,7 @@
-"""Day secrets for whoever comes later: an auditor, a trust bank, another SP of an institution.
+"""Build the ledger entries that give an auditor, a trust bank or another SP access to past days.
 
-    grantee_of_card(path), grantee_of_sp(view, lei, sp)      whom it is for
-    grants(view, ring, lei, grantee, first, last)            the entries that give it
-    next_secrets(view, ring, lei)                            by which another SP knows that it has them all
-    document_grants(view, ring, lei, grantee)                and what the institution has agreed on
-    deed_grants(view, lei, grantee, first, last)             and what its people have done, for an SP of it
-    announcement(view, ring, lei, first, last)               this SP's keys of past days, to be granted to
-    retirements(view, lei)                                   then nothing more is sealed with today's secrets
-
-What is granted to the key of a day can be destroyed with the day; what is granted to a long-lived key lasts
-as long as that.
+A grant encrypted to a day key is destroyed with that day; one encrypted to a long-lived key lasts as long as
+the key.
 """
 
 import datetime
@@ -54,21 +46,21 @@ KeyOfDay = Callable[[datetime.date], MLKEM768X25519PublicKey]
 
 
 class GranteeCard(Canonical):
-    """What a grantee tells the member that grants to it (node.keys.grantee)."""
+    """The name and public key that a grantee gives to the granting member (node.keys.grantee)."""
 
     name: str
     encryption_key: str
 
 
 class GranteeKeys(NamedTuple):
-    """The keys that are granted to: what is of a day, and what is of none."""
+    """A grantee's public keys. of_day: the key for each day's data. lasting: for undated data."""
 
     of_day: KeyOfDay
     lasting: LastingKey
 
 
 def grantee_of_card(path: Path) -> GranteeKeys:
-    """The key of a grantee, the same for each day. Raises SetupError."""
+    """Load a grantee's key from its card; the one key serves for all days. Raises SetupError."""
     try:
         card = GranteeCard.model_validate(toml_of(path.read_bytes()))
         key = encryption_public_key(card.encryption_key)
@@ -80,7 +72,7 @@ def grantee_of_card(path: Path) -> GranteeKeys:
 
 
 def grantee_of_sp(view: View, lei: str, sp: str) -> GranteeKeys:
-    """The keys of another SP that acts for the institution, day by day. Raises SetupError."""
+    """Return the public keys of another SP that acts for the institution. Raises SetupError."""
     register = stored_register(view.connection, view.network)
     if lei not in register.served_by(sp):
         raise SetupError(f"{sp} does not act for {lei}: the institution must delegate to it first")
@@ -102,9 +94,9 @@ def grants(
     first: datetime.date | None,
     last: datetime.date | None,
 ) -> list[GrantEntry]:
-    """A grant of each secret of the institution that this node has, of the days from `first` to `last`.
+    """Build a grant of each day secret that this node holds for an institution, from `first` to `last`.
 
-    Raises SetupError where this node does not act for it; SecretsUnreadableError.
+    Raises SetupError if this node does not act for it; SecretsUnreadableError.
     """
     return [
         grant_secret(secret, grantee(secret.day))
@@ -114,10 +106,10 @@ def grants(
 
 
 def next_secrets(view: View, ring: KeyRing, lei: str) -> list[KeyEntry]:
-    """What the institution's next messages are sealed with, where that would be made with the next message.
+    """Create an institution's next day secrets now, instead of with its next message.
 
-    Each names the one before it: an SP that was granted that one has them all, and need not wait. Raises as
-    `grants`.
+    Each names its predecessor, so an SP that was granted that one knows it has all, and need not wait. Raises
+    SetupError or SecretsUnreadableError.
     """
     today = on_the_clock(machine_clock(), view.network.time_zone).date()
     return _secrets(view, ring, lei).next_of(lei, today)
@@ -134,11 +126,11 @@ def _secrets(view: View, ring: KeyRing, lei: str) -> DaySecrets:
 def document_grants(
     view: View, ring: KeyRing, lei: str, grantee: LastingKey, *, is_sp: bool
 ) -> list[DocumentEntry]:
-    """What the institution and others have agreed on, or propose, as far as this node has it, for a grantee.
+    """Encrypt for a grantee all agreed or proposed documents of an institution that this node has.
 
-    All of it: without the rules of a relationship from its first on, no contract can be replayed. What the
-    institution keeps for itself is for another SP of its own alone, is_sp. Raises
-    SetupError where this node does not act for it; SecretsUnreadableError.
+    All are needed, as matching cannot be replayed without a relationship's rules from the start. Private
+    documents go only to another of its SPs (is_sp). Raises SetupError if this node does not act for the
+    institution; SecretsUnreadableError.
     """
     _check_served(view, lei)
     return [
@@ -151,9 +143,9 @@ def document_grants(
 def deed_grants(
     view: View, lei: str, grantee: KeyOfDay, first: datetime.date | None, last: datetime.date | None
 ) -> list[KeyEntry | SealedEntry]:
-    """What people have done for the institution, for another SP that acts for it: said again, to it alone.
+    """Encrypt an institution's user actions of a date range for another SP that acts for it.
 
-    It goes with its day there, too. Raises SetupError where this node does not act for the institution.
+    They are destroyed with their day there too. Raises SetupError unless this node acts for the institution.
     """
     _check_served(view, lei)
     register = stored_register(view.connection, view.network)
@@ -169,7 +161,7 @@ def deed_grants(
 
 
 def retirements(view: View, lei: str) -> list[RetireEntry]:
-    """What retires the secrets in force of the institution's relationships. Raises SetupError."""
+    """Build the entries that retire an institution's current day secrets. Raises SetupError."""
     _check_served(view, lei)
     rows = each(view.connection, "SELECT last FROM chain WHERE retired = 0 AND ? IN (broker, investor)", lei)
     return [RetireEntry(key_id) for (key_id,) in rows]
@@ -178,7 +170,7 @@ def retirements(view: View, lei: str) -> list[RetireEntry]:
 def announcement(
     view: View, ring: KeyRing, lei: str, first: datetime.date, last: datetime.date
 ) -> list[DayKeysEntry]:
-    """This SP's keys for the institution, of each day from `first` to `last`. Raises SetupError."""
+    """Build entries that announce this SP's day keys for an institution. Raises SetupError."""
     _check_served(view, lei)
     if last < first:
         raise SetupError(f"{last} is before {first}")

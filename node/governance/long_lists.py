@@ -1,9 +1,6 @@
-"""Lists of securities and funds of any length: an act holds so many, and a longer list is several acts.
+"""Split long lists of securities or funds into governance acts that each fit a ledger entry.
 
-    listed(model, given, name, place) -> an act with all that stands in `given[name]`
-    in_parts(act)                     -> acts that each fit into an entry of the ledger
-
-The same list makes the same parts, whoever proposes it: votes with equal content add up.
+The split is deterministic, so that members who propose the same list vote for the same parts.
 """
 
 import re
@@ -22,14 +19,14 @@ Long = TypeVar("Long", ListSecurities, StateFunds)
 
 
 def listed(model: type[Long], given: Mapping[str, Any], name: str, place: str = "") -> Long:
-    """An act with all of a list, which may be more than one can say. place: "FILE: ". Raises SetupError."""
+    """Validate the list `given[name]` as one act of any size. place: error prefix. Raises SetupError."""
     tables = given.get(name)
     if not isinstance(tables, list) or len(tables) <= LISTED_MAX:
         return made_of(model, given, SetupError, place)
     if len(tables) > FILE_MAX:
         raise SetupError(f"{place}{name}: there are {len(tables):,}, at most {FILE_MAX:,} may be in a file")
     made: list[Long] = []
-    faults: dict[str, None] = {}  # what is wrong beside the list is so in each part
+    faults: dict[str, None] = {}  # errors outside the list repeat in each part
     for first in range(0, len(tables), LISTED_MAX):
         part = {**given, name: tables[first : first + LISTED_MAX]}
         try:
@@ -47,10 +44,10 @@ def _renumbered(text: str, name: str, first: int) -> str:
 
 
 def in_parts(act: Long, place: str = "") -> tuple[Long, ...]:
-    """The acts that together say what this one says, in the order in which they are to be said.
+    """Split a list act into acts that each fit a ledger entry, in the order of submission.
 
-    Accounts that are closed come with the first one: others may take over their codes. Raises SetupError
-    where one entry alone is too large.
+    Closed accounts go in the first part, since other funds may reuse their codes. Raises SetupError if a
+    single item is too large.
     """
     name = "securities" if isinstance(act, ListSecurities) else "funds"
     entries = getattr(act, name)

@@ -1,8 +1,7 @@
-"""Changes of master data as files, in the words of a network file, one change a file.
+"""Turn files of master data changes into governance acts. They use the syntax of a network file.
 
-    common_changes(path) -> votes       own_changes(path, identity, …) -> an institution's statements
+A file holds one change, which is one act unless its list is too long (node.governance.long_lists).
 
-There is one, unless a list is longer than one can say (node.governance.long_lists).
 A vote: [institution] with [[relationships]], or [[securities]], or [calendar], or [market], or one of
 [[calendars]] as `yakujo calendar make` drafts it. A statement: name, bic and [[codes]], or [[funds]] and
 [[closed]]. Securities and funds may also come as lists (node.governance.master_lists).
@@ -57,10 +56,10 @@ def common_changes(
     today: datetime.date | None = None,
     known: Collection[Security] = (),
 ) -> tuple[MembersAct, ...]:
-    """What members vote on. since: the first trade date that a market is for; else the file or `today` says.
+    """Read a file of shared master data as acts for members to vote on.
 
-    known: securities that the network lists; of a long list only the others are voted on. Raises SetupError,
-    RulesDocumentError.
+    since: a market's first trade date; by default from the file or `today`. known: securities already listed,
+    which are dropped from a long list. Raises SetupError, RulesDocumentError.
     """
     act = _common_change(path, since, today)
     if not isinstance(act, ListSecurities):
@@ -105,7 +104,7 @@ def _admission(path: Path, tree: dict[str, Any]) -> AdmitInstitution:
 
 
 def _sound(place: str, act: Checked) -> Checked:
-    """The act, with codes as messages have them. place: "FILE: ". Raises SetupError for what is no code."""
+    """Normalize and validate an act's codes. place: an error prefix. Raises SetupError."""
     act = with_plain_codes(act)
     if faults := [f"{place}{fault}" for fault in code_faults(act)]:
         raise SetupError("\n".join(faults))
@@ -138,7 +137,7 @@ def _market(path: Path, tree: dict[str, Any], since: datetime.date | None, today
 
 
 def deadlines_change(times: str, since: datetime.date, *, at_once: bool) -> SetDeadlines:
-    """The network's deadlines, from a trade date on. times: "15:45,16:00", or "none". Raises SetupError."""
+    """Build a vote on the network's deadlines. times: "15:45,16:00" or "none". Raises SetupError."""
     named = [] if times == "none" else times.split(",")
     tree = {"from_trade_date": since, "remind_at": named, "allege_at_once": at_once}
     try:
@@ -150,7 +149,7 @@ def deadlines_change(times: str, since: datetime.date, *, at_once: bool) -> SetD
 
 
 def own_changes(path: Path, identity: Identity, network: Network, number: int) -> tuple[InstitutionAct, ...]:
-    """What an institution says of its own, from a number on. Raises SetupError, RulesDocumentError."""
+    """Read an institution's funds or codes as signed statements. Raises SetupError, RulesDocumentError."""
     act = _own_change(path, identity, number)
     parts: tuple[StateCodes | StateFunds, ...] = (act,)
     if isinstance(act, StateFunds):
@@ -194,9 +193,9 @@ def correction(
     sides: tuple[str, str],
     position: int,
 ) -> tuple[Correct, Document]:
-    """A side's word that a document holds instead of what stands at a position, and the document.
+    """Sign a statement that a document corrects the ledger entry at a position, and return both.
 
-    sides: LEIs of broker and investor. Raises SetupError.
+    sides: the LEIs of broker and investor. Raises SetupError.
     """
     if identity.lei not in sides:
         raise SetupError(f"{identity.lei} is not a party to it: the parties are {sides[0]} and {sides[1]}")
@@ -211,9 +210,9 @@ def correction(
 
 
 def relation(identity: Identity, network: Network, number: int, sides: tuple[str, str]) -> Relate:
-    """A side's word that it confirms trades with the other. sides: LEIs of broker and investor.
+    """Sign one side's statement that it confirms trades with the other.
 
-    Raises SetupError.
+    sides: the LEIs of broker and investor. Raises SetupError.
     """
     if identity.lei not in sides:
         raise SetupError(f"{identity.lei} is not a party to it: the parties are {sides[0]} and {sides[1]}")

@@ -1,7 +1,4 @@
-"""Securities and funds as people keep them in lists, in the words of a network file.
-
-securities_in(path), funds_in(path) -> List     its tables, and at which line of the file each stands
-"""
+"""Read tabular lists of securities and funds into the structure of a network file."""
 
 import re
 from collections.abc import Mapping
@@ -17,17 +14,17 @@ SECURITY: Final = ("isin", "japan_code", "name")
 _SCHEMES: Final = [one.value for one in AccountScheme if one is not AccountScheme.PROPRIETARY]
 FUND: Final = ("account", "alias", *_SCHEMES)
 BETWEEN: Final = ";"
-"""Parts several codes in one cell: with a comma a spreadsheet would make a number of two."""
+"""The separator of codes in one cell. With a comma, a spreadsheet would merge two into a number."""
 
 
 class List(NamedTuple):
-    """What a list says. lines: of each table, in the file."""
+    """The securities or funds read from a list file. lines: the line number of each."""
 
     tables: list[dict[str, Any]]
     lines: list[int]
 
     def told(self, text: str) -> str:
-        """A text about the tables, with lines in the place of their numbers."""
+        """Replace item indexes in an error text, such as funds[3], with the file's line numbers."""
         return re.sub(r"\b(?:securities|funds)\[(\d+)\](\.?)", self._line, text)
 
     def _line(self, found: re.Match[str]) -> str:
@@ -35,13 +32,13 @@ class List(NamedTuple):
 
 
 def securities_in(path: Path) -> List:
-    """The securities of a list. Raises SetupError."""
+    """Read a list file of securities. Raises SetupError."""
     rows = rows_in(path, SECURITY, ("isin",), SetupError)
     return List([_security(row.cells) for row in rows], [row.line for row in rows])
 
 
 def funds_in(path: Path) -> List:
-    """The funds of a list. Raises SetupError."""
+    """Read a list file of funds. Raises SetupError."""
     rows = rows_in(path, FUND, ("account",), SetupError)
     return List([_fund(row) for row in rows], [row.line for row in rows])
 

@@ -1,7 +1,4 @@
-"""Who is in a network and who acts for whom, as a node's store has it, with the votes under way.
-
-membership_of(view) -> Membership
-"""
+"""Report a network's members, institutions, delegations and pending votes from a node's store."""
 
 import datetime
 
@@ -15,7 +12,7 @@ from node.replica.replica import head
 
 
 class MemberShown(PrintedModel):
-    """An SP. key: its signing key's fingerprint. acts_for: the LEIs of its institutions."""
+    """A member service provider. key: its signing key's fingerprint. acts_for: its institutions' LEIs."""
 
     sp: str
     key: str
@@ -24,7 +21,7 @@ class MemberShown(PrintedModel):
 
 
 class DelegationShown(PrintedModel):
-    """An SP that acts for an institution. until: the last business day it is for."""
+    """An institution's delegation to a service provider. until: its last business day, if any."""
 
     sp: str
     until: datetime.date | None
@@ -42,7 +39,7 @@ class InstitutionShown(PrintedModel):
 
 
 class VoteShown(PrintedModel):
-    """What some members want. act: in words. needed: how many of them must have said so."""
+    """A pending proposal. act: its description. voted: who is for it. needed: the votes required."""
 
     act: str
     voted: tuple[str, ...]
@@ -50,7 +47,7 @@ class VoteShown(PrintedModel):
 
 
 class ActShown(PrintedModel):
-    """An act of the ledger, by the SP whose block carried it. fault: why it does not count."""
+    """A governance act on the ledger. sp: whose block carried it. fault: why it has no effect."""
 
     position: int
     sp: str
@@ -61,7 +58,7 @@ class ActShown(PrintedModel):
 
 
 class Membership(PrintedModel):
-    """All of it, as of the entry before position `size`. network: the network's id."""
+    """The output of `yakujo members`, as of a ledger of `size` entries. network: the network's id."""
 
     name: str
     network: str
@@ -73,7 +70,7 @@ class Membership(PrintedModel):
 
 
 def membership_of(view: View) -> Membership:
-    """The membership as this node knows it."""
+    """Read the members, institutions, pending votes and governance history that this node knows."""
     register = stored_register(view.connection, view.network)
     pending = [
         VoteShown(act=in_words(one.act), voted=tuple(sorted(one.said)), needed=register.needed_for(one.act))

@@ -1,4 +1,4 @@
-"""What a member should know before it votes to remove one: itself, or one whose server the ledger needs."""
+"""Warn before a vote removes the voter itself, or a member whose server the ledger needs."""
 
 from collections.abc import Iterator
 
@@ -10,7 +10,7 @@ BOTH = 2
 
 
 def removes_itself(view: View, act: RemoveMember) -> bool:
-    """Whether a vote is to remove the member whose node casts it. Of a last member it does not count."""
+    """Return whether a vote would remove this node's own member. The last member cannot be removed."""
     return act.sp == view.settings.sp and _can_be_removed(view, act.sp)
 
 
@@ -19,7 +19,7 @@ def _can_be_removed(view: View, sp: str) -> bool:
 
 
 def warnings(view: View, act: RemoveMember) -> Iterator[str]:
-    """What happens once enough members have voted; nothing where the vote cannot count."""
+    """Yield warnings about the effects of removing a member; none if the vote cannot take effect."""
     if not _can_be_removed(view, act.sp):
         return
     if removes_itself(view, act):

@@ -1,10 +1,7 @@
-"""What institutions say of themselves: signed where the identity key is, put on the ledger by any member.
+"""Build, sign, write and read institutions' statements: governance acts signed with an identity key.
 
-    delegation_statement, revocation, new_identity, destruction -> a signed statement
-    write_statements(path, statements)      read_statements(path) -> statements
-
-A file has a line of JSON for each, mostly one: its byte form (node.network.act). It is public, and altered it
-does not count.
+A statement is signed where the key is held, and any member can submit it. A file has one line of canonical
+JSON per statement (node.network.act). It is public, and any change invalidates the signature.
 """
 
 import datetime
@@ -49,21 +46,21 @@ Made = TypeVar("Made", bound=Canonical)
 def delegation_statement(
     identity: Identity, card: Card, network: Network, number: int, until: datetime.date | None
 ) -> Delegate:
-    """The institution lets the SP of a card act for it, until a business day or until it says otherwise.
+    """Sign a statement that lets a card's SP act for the institution, until a day or until revoked.
 
-    Raises SetupError where the card asks for no delegation of it.
+    Raises SetupError if the card requests no delegation from this institution.
     """
     asked = card.asked_of(identity.lei).model_copy(update={"signature": "", "until": until})
     return statement_of(Delegate, identity, network, number, delegation=asked)
 
 
 def revocation(identity: Identity, sp: str, network: Network, number: int) -> Revoke:
-    """The institution does not let an SP act for it any more."""
+    """Sign a statement that revokes an SP's right to act for the institution."""
     return statement_of(Revoke, identity, network, number, sp=sp)
 
 
 def new_identity(identity: Identity, successor: Identity, network: Network, number: int) -> ReplaceIdentity:
-    """The institution signs with another key from now on. Raises SetupError where it is another's."""
+    """Sign a statement that replaces the identity key. Raises SetupError for another LEI or the same key."""
     if successor.lei != identity.lei:
         raise SetupError(
             f"the new identity belongs to {successor.lei}, the old one to {identity.lei}: give two of the "
@@ -76,14 +73,14 @@ def new_identity(identity: Identity, successor: Identity, network: Network, numb
 
 
 def destruction(identity: Identity, day: datetime.date, network: Network, number: int) -> Shred:
-    """The institution has its nodes destroy what opens a business day."""
+    """Sign a statement that has the institution's nodes destroy the keys of a business day."""
     return statement_of(Shred, identity, network, number, day=day)
 
 
 def rules_agreement(
     identity: Identity, rules: RulesDocument, network: Network, number: int
 ) -> tuple[AgreeRules, Document]:
-    """The institution agrees on rules with the other side: its statement, and the document that it names.
+    """Sign the institution's agreement to matching rules, and return it with the document that it names.
 
     Raises SetupError.
     """
@@ -108,7 +105,7 @@ def rules_agreement(
 
 
 def document_of(network: Network, broker: str, investor: str, about: About, text: bytes) -> Document:
-    """A new document between two institutions. Raises SetupError where it is empty or too large."""
+    """Create a document between two institutions. Raises SetupError if it is empty or too large."""
     try:
         return new_document(network.id, broker, investor, about, text)
     except ValueError as error:
@@ -123,7 +120,7 @@ def write_opening(path: Path, document: Document) -> None:
 
 
 def read_opening(path: Path, network: bytes) -> Document:
-    """The document in a file. network: its id. Raises SetupError."""
+    """Read a document and its key from a file. network: the network's id. Raises SetupError."""
     try:
         with path.open("rb") as file:
             return Opening.from_bytes(file.read(OPENING_BYTES_MAX + 1)).document(network)
@@ -134,7 +131,7 @@ def read_opening(path: Path, network: bytes) -> Document:
 
 
 def as_said_by(identity: Identity, act: Joint, network: Network, number: int) -> InstitutionAct:
-    """What the other side has said, said by this one. Raises SetupError where it is no side of it."""
+    """Sign the counterparty's joint statement as this institution. Raises SetupError if not a party."""
     if identity.lei not in (act.broker, act.investor):
         raise SetupError(
             f"{identity.lei} is not a party to it: the parties are {act.broker} and {act.investor}"
@@ -145,7 +142,7 @@ def as_said_by(identity: Identity, act: Joint, network: Network, number: int) ->
 
 
 def taking_back(identity: Identity, proposal: str, network: Network, number: int) -> TakeBack:
-    """The institution takes back what it has said, while the other side has not."""
+    """Sign a statement that withdraws a proposal which the counterparty has not yet approved."""
     return statement_of(TakeBack, identity, network, number, proposal=proposal)
 
 
@@ -160,7 +157,7 @@ def write_statements(path: Path, statements: Sequence[InstitutionAct]) -> None:
 
 
 def read_statements(path: Path) -> list[InstitutionAct]:
-    """The statements in a file, which has at least one. Raises SetupError."""
+    """Read the one or more signed statements in a file. Raises SetupError."""
     try:
         with path.open("rb") as file:
             raw = file.read(FILE_BYTES_MAX)
@@ -193,15 +190,15 @@ def _is_act(line: bytes) -> bool:
 def statement_of(
     kind: type[Signed], identity: Identity, network: Network, number: int, **fields: object
 ) -> Signed:
-    """A signed statement with these fields. Raises SetupError where it cannot be said."""
+    """Build and sign an institution's statement with these fields. Raises SetupError if invalid."""
     given = {"institution": identity.lei, "number": number, **fields}
     return signed_by(identity, network, act_of(kind, given))
 
 
 def act_of(model: type[Made], given: Mapping[str, Any], place: str = "") -> Made:
-    """An act of what an operator has given, typed or in a file; place: "FILE: ". Raises SetupError.
+    """Build a governance act from operator input, checking its fields and size before it is signed.
 
-    What cannot be said is told before it is signed.
+    place: a prefix for errors, such as "FILE: ". Raises SetupError.
     """
     made = made_of(model, given, SetupError, place)
     refuse_too_large(made, place)
@@ -216,12 +213,12 @@ def refuse_too_large(act: Canonical, place: str = "") -> None:
 
 
 def size_of(act: Canonical) -> int:
-    """The bytes of an act on the ledger, signed or not yet."""
+    """Return an act's size on the ledger in bytes, allowing for a signature."""
     return len(canonical_bytes(act)) + SIGNATURE_BYTES
 
 
 def signed_by(identity: Identity, network: Network, said: Signed) -> Signed:
-    """A statement with its institution's signature."""
+    """Return a copy of a statement, signed with the institution's identity key."""
     return said.model_copy(update=_signature(said, identity, network))
 
 

@@ -1,10 +1,6 @@
-"""Codes in files of master data: those that nobody can mean are told before they are signed or voted on.
+"""Detect implausible codes in master data files before they are signed or voted on.
 
-    code_faults(act)           of a change
-    plan_faults(network)       of a network that is being founded
-    with_plain_codes(act)      the change with codes such as 7203.T as 7203
-
-Nodes take such codes where they stand on a ledger or in a network file already.
+Nodes still accept such codes if they are already on a ledger or in a network file.
 """
 
 import re
@@ -25,7 +21,7 @@ _ROUNDED: Final = "is what a spreadsheet has made of a longer code: write all di
 
 
 def code_faults(act: Act) -> Iterator[str]:
-    """Each fault of a change, at its place in the file."""
+    """Yield an error, with its place in the file, for each invalid or duplicate code in an act."""
     match act:
         case ListSecurities():
             yield from _of_securities(act.securities)
@@ -45,7 +41,7 @@ def code_faults(act: Act) -> Iterator[str]:
 
 
 def with_plain_codes(act: Checked) -> Checked:
-    """The same change, with Japanese codes as messages have them: vendors write more."""
+    """Return the act with vendor suffixes removed from Japanese security codes: 7203.T becomes 7203."""
     if not isinstance(act, ListSecurities):
         return act
     plain = ({"japan_code": _meant(one.japan_code or "") or one.japan_code} for one in act.securities)
@@ -54,7 +50,7 @@ def with_plain_codes(act: Checked) -> Checked:
 
 
 def plan_faults(network: Network) -> Iterator[str]:
-    """The same of a plan; what stands in it twice, all nodes refuse."""
+    """Yield an error for each invalid code in a network being founded. Nodes reject duplicates anyway."""
     for number, one in enumerate(network.institutions, start=1):
         yield from _of_institution(f"institutions[{number}].codes", one.codes)
     yield from _of_securities(network.securities)

@@ -1,12 +1,12 @@
-"""What must be right with the own server's store before that server may start.
+"""The check of the embedded nats-server's store before each start (node.guard.examination).
 
-It is examined each time (node.guard.examination). A copy that ends early is let in: it gets the rest from its
-peers, and nats-server does not lead before. A damaged one is moved aside, so that Raft fills it anew:
+A copy that merely ends early may start: it catches up from its peers before it can lead. A damaged one is
+moved aside, so that Raft refills it:
 
-    blocks are missing or unreadable      the stream alone; safe at any time, see ServerStore
-    Raft's own files are damaged          the whole store, and not before a majority of others hold everything
-    the data directory is lost            nothing to move, but the same wait
-    the network has one replica           nothing: there is nobody to get it back from
+blocks are missing or unreadable      move the stream only, which is always safe (see ServerStore)
+Raft's own files are damaged          move the whole store, once a majority of others hold everything
+the data directory is lost            nothing to move, but wait for the same majority
+the network has one replica           move nothing: there is no peer to refill from
 """
 
 import asyncio
@@ -29,7 +29,7 @@ from node.nats.process import ServerError, ServerStartError
 
 PEERS_SECONDS = 120.0  # as long as a node waits for a quorum at its start
 PEERS_PAUSE_SECONDS = 5.0
-ROOM_BYTES_MIN = 16 * 1024 * 1024  # to start at all; without any, a server ends without a word
+ROOM_BYTES_MIN = 16 * 1024 * 1024  # needed to start; on a full disk the server exits silently
 
 REBUILD = (
     "No other server has a copy. The node's own archive has every block that it has read: run `yakujo "
@@ -40,25 +40,25 @@ log = structlog.get_logger(__name__)
 
 
 class LedgerDamagedError(LedgerError):
-    """The own server's copy of the ledger is damaged, and only a person can decide what is to be done."""
+    """The nats-server's copy of the ledger is damaged, and an operator must decide what to do."""
 
     exit_code = STOPPED
 
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """Why a store must not be served from. whole: whether more than the stream's own files are in doubt."""
+    """The reason why a nats-server's store is unfit. whole: more than the stream's own files is suspect."""
 
     reason: str
     whole: bool
 
 
 class Admission:
-    """Decides before each start; call `admit`.
+    """The check that decides whether the embedded nats-server may start from its store.
 
-    replicas: of the stream. members: names of all members' servers, as they are then. archived: the last
-    sequence that the stream must have, as this node's archive has it; 0 while the stream may still have to be
-    made. hopeless: set when only a person can go on.
+    replicas: of the stream. members: returns all members' server names. archived: returns the last sequence
+    in this node's archive, or 0 if the stream may not exist yet. hopeless: the error, once an operator is
+    needed.
     """
 
     def __init__(
@@ -81,10 +81,10 @@ class Admission:
         self.hopeless: LedgerDamagedError | None = None
 
     async def admit(self) -> None:
-        """Return when the server may start.
+        """Examine the server's store, move damaged parts aside, and return once the server may start.
 
-        Raises LedgerDamagedError where a person must decide, LedgerUnavailableError where the others are not
-        there, ServerError and OSError where there is no room or the store cannot be examined.
+        Raises LedgerDamagedError if an operator must decide, LedgerUnavailableError if the peers are
+        unavailable, and ServerError or OSError if the disk is full or the store cannot be examined.
         """
         await end_examination(self._settings)
         await end_asking(self._settings)
@@ -97,7 +97,7 @@ class Admission:
             self._report.say(Condition.CHECKING, "its store is whole; it joins the others")
 
     def condemn(self, verdict: Verdict) -> None:
-        """Do not start again from this store. Raises LedgerDamagedError where no other has the ledger."""
+        """Mark the store as unfit to start from. Raises LedgerDamagedError if it is the only replica."""
         self._condemned = verdict
         self._report.fenced += 1
         if self._replicas == 1:
@@ -111,7 +111,7 @@ class Admission:
         self._report.say(Condition.FENCED, f"its copy of the ledger is damaged: {verdict.reason}")
 
     async def _verdict(self) -> Verdict | None:
-        """What speaks against the store; None for one that is fit, or new as the node itself."""
+        """Return the damage to the store; None if it is fit, or as new as the node."""
         archived = self._archived()
         if not self._store.exists:
             lost = f"its directory is lost: there is no store, but this node has archived {archived} blocks"
@@ -129,7 +129,7 @@ class Admission:
         return None
 
     async def _make_way(self, verdict: Verdict) -> None:
-        """Move aside what is damaged, as far as that is safe."""
+        """Move the damaged parts aside, as far as that is safe."""
         if self.hopeless is not None:
             raise self.hopeless
         target = self._archived()
@@ -146,7 +146,7 @@ class Admission:
         self._report.say(Condition.RESYNCHRONISING, text)
 
     async def _others(self) -> Others:
-        """The others, once they hold everything; LedgerUnavailableError after a while."""
+        """Wait until the peers hold every block. Raises LedgerUnavailableError on a timeout."""
         loop = asyncio.get_running_loop()
         deadline = loop.time() + PEERS_SECONDS
         while True:

@@ -1,9 +1,8 @@
-"""A slow sweep over the block files of a server that runs, for one that has changed since it was finished.
+"""A slow scan of a running nats-server's finished block files for silent changes.
 
-A server checks a block when it reads it, and of old blocks it reads none for months. The ledger's stream is
-only ever appended to, so every block file but the last is as it was when the next one was begun. The first
-sweep keeps the SHA-256 of each, the later ones compare. A file that differs is not judged here: the server is
-examined then (node.guard.examination), by its own checksums.
+A server verifies a block only when it reads it, and old blocks go unread for months. The stream is
+append-only, so no file but the last may change. The first scan stores each file's SHA-256 and later scans
+compare. If a file differs, the server's own checksums decide (node.guard.examination).
 """
 
 import asyncio
@@ -19,7 +18,7 @@ CHUNK_BYTES = 1024 * 1024
 
 
 class Sweep:
-    """Goes over the block files in `blocks`, one at each step. file: where their digests are kept."""
+    """A scan that hashes the block files in `blocks`, one per step. file: where the digests are stored."""
 
     def __init__(self, blocks: Path, file: Path) -> None:
         self._blocks = blocks
@@ -29,32 +28,32 @@ class Sweep:
 
     @property
     def done(self) -> bool:
-        """Whether the sweep that was begun is over."""
+        """Whether the current scan has read all its files."""
         return not self._left
 
     def begin(self) -> None:
-        """Begin a sweep over all files that are finished now."""
+        """Start a scan of all block files except the last, which is still being written."""
         files = sorted(self._blocks.glob("*.blk"), key=lambda path: int(path.stem))
         self._left = files[:-1]
         names = {path.name for path in self._left}
         self._digests = {name: digest for name, digest in self._digests.items() if name in names}
 
     def forget(self) -> None:
-        """Begin anew: the files are others now."""
+        """Discard the stored digests, because the block files have been replaced."""
         self._left, self._digests = [], {}
         with suppress(OSError):
             self._file.unlink(missing_ok=True)
 
     async def step(self) -> str | None:
-        """Read the next file; its name where it is not what it was, None where it is or none is left."""
+        """Hash the next file; return its name if it changed or is unreadable, else None."""
         if not self._left:
             return None
         path = self._left.pop(0)
         try:
             digest = await asyncio.to_thread(_digest, path)
-        except FileNotFoundError:  # the server has begun anew by itself
+        except FileNotFoundError:  # the server has reset its store
             return None
-        except OSError:  # the disk itself says that it is not what it was
+        except OSError:  # a read error counts as damage
             return path.name
         if not self._left:
             with suppress(OSError):  # no room: they are made anew next time
@@ -79,7 +78,7 @@ def _drop_cached(descriptor: int) -> None:
 
 
 def _kept(file: Path) -> dict[str, str]:
-    """The digests in `file`; none where it cannot be used, as the next sweep makes them anew."""
+    """Load the digests from `file`; none if it is unusable, as the next scan recomputes them."""
     with suppress(OSError, ValueError):
         kept = json.loads(file.read_bytes())
         if isinstance(kept, dict) and all(isinstance(digest, str) for digest in kept.values()):

@@ -1,4 +1,4 @@
-"""When a disk is too full to take anything more: before it is so full that a server stops in mid-write."""
+"""Free space checks that pause client input before a full disk can stop a server in mid-write."""
 
 import os
 from collections.abc import Callable, Iterable
@@ -13,12 +13,11 @@ GIB = 1024**3
 
 @dataclass(frozen=True, slots=True)
 class DiskMarks:
-    """Where the watermarks are.
+    """The disk usage thresholds at which client input is paused and resumed.
 
-    full_percent: input is refused from here on, as `df` counts; except where plenty_bytes are free, as that
-    is much however large the disk is. low_bytes: input is refused with less than that free, however little
-    of the disk it is. resume_percent, resume_bytes: what must have come back before input is taken again,
-    so that it does not go to and fro.
+    full_percent: pause from this usage, as `df` counts it, unless plenty_bytes are still free. low_bytes:
+    always pause with less than this free. resume_percent, resume_bytes: the extra margin needed to resume,
+    which prevents flapping.
     """
 
     full_percent: int = 85
@@ -30,7 +29,7 @@ class DiskMarks:
 
 @dataclass(frozen=True, slots=True)
 class Space:
-    """The file system of `folder`. free_files: inodes left, None where it does not count them."""
+    """The usage of the file system of `folder`. free_files: free inodes; None if it does not count them."""
 
     folder: Path
     free_bytes: int
@@ -42,7 +41,7 @@ _FREE_FILES_MIN = 1_000
 
 
 def space_of(folder: Path) -> Space:
-    """The space there is now at `folder`, or where it will be made; OSError."""
+    """Measure the file system of `folder`, or of its nearest existing parent. Raises OSError."""
     there = next(path for path in (folder, *folder.parents) if path.exists())
     found = os.statvfs(there)
     free, used = found.f_bavail * found.f_frsize, (found.f_blocks - found.f_bfree) * found.f_frsize
@@ -51,12 +50,12 @@ def space_of(folder: Path) -> Space:
 
 
 def fullest(spaces: Iterable[Space]) -> Space:
-    """The one with the least room."""
+    """Return the file system with the fewest free bytes."""
     return min(spaces, key=lambda space: space.free_bytes)
 
 
 def want_of_room(space: Space, marks: DiskMarks, *, is_low: bool) -> str | None:
-    """Why nothing more should be taken; None while there is room. is_low: whether that was so already."""
+    """Return why a disk is too full for more input, or None. is_low: input is already paused."""
     percent = marks.full_percent - (marks.resume_percent if is_low else 0)
     low = marks.low_bytes + (marks.resume_bytes if is_low else 0)
     plenty = marks.plenty_bytes + (marks.resume_bytes if is_low else 0)
@@ -71,12 +70,12 @@ def want_of_room(space: Space, marks: DiskMarks, *, is_low: bool) -> str | None:
 
 
 def megabytes(count: int) -> str:
-    """A number of bytes, for people."""
+    """Format a byte count in whole megabytes, such as "1,200 MB"."""
     return f"{count / 1_000_000:,.0f} MB"
 
 
 class DiskWatch:
-    """Watches the file systems of `folders`, and tells `accepting` when there is room no more, or again."""
+    """A monitor of the file systems of `folders`. Calls `accepting` when space runs low or recovers."""
 
     def __init__(
         self, folders: Iterable[Path], marks: DiskMarks, accepting: Callable[[bool], None], report: Report
@@ -88,12 +87,12 @@ class DiskWatch:
         self.low: str | None = None
 
     def also(self, folder: Path) -> None:
-        """Watch the file system of `folder` too."""
+        """Also monitor the file system of `folder`."""
         if folder not in self._folders:
             self._folders += (folder,)
 
     def look(self) -> None:
-        """Look now. A folder that is not to be read is left out: what needs it says so itself."""
+        """Check the free space now. Unreadable folders are skipped: their users report them."""
         spaces = []
         for folder in self._folders:
             with suppress(OSError):

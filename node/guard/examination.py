@@ -1,9 +1,8 @@
-"""What a server's store holds, found out before that server serves.
+"""Verification of a nats-server's store before the server goes into service.
 
-A nats-server that stopped in good order believes its index at the next start and reads no block: a bit that
-flipped meanwhile is not seen, and the server leads all the same. Without the index it reads every block and
-compares every checksum. So it is started once without it, where nobody can reach it and it has no quorum.
-It cuts what it cannot read, as at any start; what it then has is written to a new index.
+After a clean stop a nats-server trusts its index and reads no blocks, so it would miss a flipped bit and
+could still lead. Without the index it verifies every block's checksum. So it is first run without the index,
+unreachable and without a quorum. It truncates what it cannot read and writes a new index.
 """
 
 import re
@@ -21,23 +20,26 @@ from node.nats.monitoring import monitored
 from node.nats.process import NatsProcess, ServerStartError, usable_binary
 
 START_SECONDS = 120.0
-READ_BYTES_PER_SECOND = 20_000_000  # of a slow disk; one that is slower is told as what it is
+READ_BYTES_PER_SECOND = 20_000_000  # of a slow disk; a slower one is reported
 _LOG_STAMP = re.compile(r"^\[\d+\] \S+ \S+ \[\w+\] ")  # process, date, time, level
 
 
 @dataclass(frozen=True, slots=True)
 class Examination:
-    """What was found. copy: of the stream, None if there is none. corrupt: why the server did not start."""
+    """The result of verifying a nats-server's store.
+
+    copy: the stream, if any. corrupt: why it did not start.
+    """
 
     copy: Copy | None
     corrupt: str | None = None
 
 
 async def examined(settings: ServerSettings, store: ServerStore) -> Examination:
-    """Read the whole store, and say what is in it.
+    """Run the nats-server in isolation so that it verifies its whole store, and return the result.
 
-    Raises ServerError where the server does not start for another reason than a damaged store, and OSError
-    where it does not answer.
+    Raises ServerError if it fails to start for a reason other than damage, and OSError if it does not
+    respond.
     """
     process = await _prepared(settings)
     store.forget_index()
@@ -62,7 +64,7 @@ async def examined(settings: ServerSettings, store: ServerStore) -> Examination:
 
 
 async def end_examination(settings: ServerSettings) -> None:
-    """End a server that was examining this store when its daemon was killed."""
+    """Stop a nats-server that was left verifying the store when its daemon was killed."""
     await NatsProcess(Path(), _config_file(settings)).end_orphan()
 
 

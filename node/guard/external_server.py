@@ -1,11 +1,7 @@
-"""The guard of a nats-server that somebody else runs, as systemd does: it can look, but not mend.
+"""The watchdog of an externally managed nats-server, which it can check but not repair.
 
-    guard = ExternalGuard(monitoring, guard_settings, fence_command=...)
-    await guard.check()         before the node attaches
-    await guard.run()           from then on; both end the node where the server's copy is damaged
-
-A damaged server is stopped by the operator's own command, if there is one. What is to be done then is told
-step by step; a node never goes on with a server that has lost blocks.
+If the server's copy of the ledger is damaged, the watchdog runs the operator's fence command, if there is
+one, and stops the node with recovery instructions. A node never continues with a server that lost blocks.
 """
 
 import asyncio
@@ -31,15 +27,15 @@ log = structlog.get_logger(__name__)
 
 
 def _ignored(_: bool) -> None:  # noqa: FBT001 - the form of the callback
-    """What is told where nobody takes input."""
+    """Ignore disk state changes; the default callback."""
 
 
 class ExternalGuard:
-    """The guard of an external server.
+    """The watchdog of a nats-server that the node does not run itself.
 
-    monitoring: its URL, None if there is none. fence_command: what stops the server, with its arguments;
-    run without a shell. accepting: told False when the disk is low, and True when it is no more. is_gone:
-    whether the members' servers say that there is no such stream.
+    monitoring: its URL, if any. fence_command: the argument list that stops the server, run without a shell.
+    accepting: called with False when the disk is low and True when it recovers. is_gone: returns whether the
+    servers report that the stream does not exist.
     """
 
     def __init__(
@@ -61,13 +57,13 @@ class ExternalGuard:
 
     @property
     def state(self) -> GuardState:
-        """How it stands now."""
+        """The watchdog's current state."""
         return self._report.state
 
     async def check(self) -> None:
-        """Look once. Raises LedgerDamagedError where the server must not be used.
+        """Check the disk and the server once. Raises LedgerDamagedError if the server must not be used.
 
-        A server that does not answer yet is the connection's business, not the guard's.
+        A server that does not respond yet is left to the connection's own retries.
         """
         self._disk.look()
         if self._monitoring is None:
@@ -77,7 +73,7 @@ class ExternalGuard:
         await self._look(self._monitoring, asyncio.get_running_loop().time())
 
     async def run(self) -> NoReturn:
-        """Watch until cancelled. Raises LedgerDamagedError where only a person can go on."""
+        """Poll the server until cancelled. Raises LedgerDamagedError if an operator must intervene."""
         loop = asyncio.get_running_loop()
         next_look = loop.time()
         while True:
@@ -116,7 +112,7 @@ class ExternalGuard:
             self._report.say(Condition.WELL, held)
 
     def _tell_illness(self, text: str, now: float) -> None:
-        """What may pass by itself is a person's business after a while only."""
+        """Escalate a health problem only after ILL_SECONDS, as it may pass by itself."""
         if self._ill.seconds("ill", now) >= ILL_SECONDS:
             self._report.say(Condition.NEEDS_A_PERSON, text)
 
@@ -129,7 +125,7 @@ class ExternalGuard:
         raise LedgerDamagedError(text)
 
     async def _ordered(self, command: Sequence[str]) -> bool:
-        """Run the operator's command; whether it did what it should."""
+        """Run the operator's command, and return whether it succeeded."""
         try:
             process = await asyncio.create_subprocess_exec(*command, stdin=asyncio.subprocess.DEVNULL)
         except OSError as error:
@@ -147,7 +143,7 @@ class ExternalGuard:
 
 
 def steps(damaged: str, look: Look, settings: GuardSettings, *, stopped: bool) -> str:
-    """What a person must do about a damaged external server, in order."""
+    """Return step-by-step instructions for an operator to repair a damaged external nats-server."""
     head = f"the nats-server's copy of the ledger is damaged: {damaged}. "
     done = "It has been stopped by the fence command. " if stopped else "Stop that nats-server now. "
     if settings.replicas == 1:

@@ -1,4 +1,4 @@
-"""One look at a server that runs: everything that its monitoring says and the guard goes by."""
+"""A snapshot of a running nats-server's monitoring data, on which the watchdog acts."""
 
 from dataclasses import dataclass
 
@@ -10,12 +10,11 @@ from node.nats.stream_settings import cut, server_findings, stream_findings, ver
 
 @dataclass(frozen=True, slots=True)
 class Look:
-    """What was seen.
+    """A running nats-server's state at one poll of its monitoring endpoints.
 
-    findings: settings of server and stream that would lose blocks. copy: of the stream, None where there is
-    none. store_folder: where the server keeps it. off: whether JetStream is off. illness: what the full
-    health check says, None if all is well; the one of the server alone says "ok" also where JetStream is off.
-    strange: names of streams that are not the ledger's.
+    findings: settings that could lose blocks. copy: the stream, if present. store_folder: where it is stored.
+    off: JetStream is disabled. illness: the error of the full health check, or None; the server-only check
+    says "ok" even with JetStream off. strange: the names of non-ledger streams.
     """
 
     findings: tuple[Finding, ...]
@@ -27,31 +26,31 @@ class Look:
 
     @property
     def damage(self) -> str | None:
-        """Why the stream's copy is damaged."""
+        """A description of the blocks missing from the server's copy of the stream, or None."""
         return damage(self.copy) if self.copy is not None else None
 
     def cut(self, stream: str) -> str | None:
-        """What is told where blocks are missing because of the stream's own limits."""
+        """Return the error text if the stream's own limits have removed blocks, else None."""
         return cut(stream, self.copy.config) if self.copy is not None and self.damage is not None else None
 
     @property
     def corruption(self) -> str | None:
-        """What is damaged beside the stream: Raft's own files."""
+        """The health error if it reports corrupt files, such as Raft's own; else None."""
         return self.illness if self.illness and names_corruption(self.illness) else None
 
     @property
     def lacks_majority(self) -> bool:
-        """Whether the servers cannot agree on who leads them, because too few that count are there."""
+        """Whether too few servers are up to elect a cluster leader."""
         return self.illness is not None and "meta leader" in self.illness
 
     @property
     def is_groupless(self) -> bool:
-        """Whether the server has a stream but no place in its Raft group, whose files it could not read."""
+        """Whether the server has the stream but is not in its Raft group, whose files were unreadable."""
         return self.illness is not None and "group node missing" in self.illness
 
 
 async def looked(monitoring: str, stream: str, replicas: int) -> Look:
-    """Look at the server with this monitoring URL. Raises OSError or ValueError where it does not answer."""
+    """Fetch a nats-server's state from its monitoring URL. Raises OSError or ValueError on failure."""
     server = await monitored(monitoring, "/varz")
     jetstream = await monitored(monitoring, "/jsz?accounts=true&streams=true&config=true")
     health = await monitored(monitoring, "/healthz")
@@ -67,7 +66,7 @@ async def looked(monitoring: str, stream: str, replicas: int) -> Look:
 
 
 async def missing_members(monitoring: str, members: tuple[str, ...], own: str) -> tuple[str, ...]:
-    """The other members whose servers this one is not connected with, by name; none where it does not say."""
+    """Return the members whose servers are not connected to this one; empty if it does not respond."""
     try:
         routes = await monitored(monitoring, "/routez")
     except (OSError, ValueError):

@@ -1,12 +1,8 @@
-"""The guard of a node's own nats-server: it lets no damaged copy of the ledger be served.
+"""The watchdog of the embedded nats-server, which keeps a damaged copy of the ledger from being served.
 
-    guard = ServerGuard(server_settings, guard_settings, archived=..., accepting=...)
-    async with guard.server as server: ...      the store is examined before each start (node.guard.admission)
-        await guard.run()                       and the server looked at every LOOK_SECONDS from then on
-    guard.state                                 for `yakujo status`
-
-A server whose copy proves damaged is stopped and let in again by way of the admission, which resynchronises
-it. The node goes on meanwhile: its connection comes back by itself, and nothing in its outbox is lost.
+The server's store is verified before each start (node.guard.admission), and the running server is polled
+every LOOK_SECONDS. A damaged server is stopped and resynchronised from its peers. The node keeps running: it
+reconnects by itself, and nothing in its outbox is lost.
 """
 
 import asyncio
@@ -32,8 +28,8 @@ __all__ = ["GuardSettings", "LedgerDamagedError", "ServerGuard"]
 
 TICK_SECONDS = 1.0
 LOOK_SECONDS = 10.0
-SILENT_SECONDS = 60.0  # without an answer of its monitoring, a server is restarted
-ILL_SECONDS = 60.0  # a server that has just started is ill for some seconds, a change of leader takes some
+SILENT_SECONDS = 60.0  # restart a server whose monitoring is silent this long
+ILL_SECONDS = 60.0  # health checks fail briefly after a start or a leader change
 STALL_SECONDS = 120.0  # without a new block while it lacks some
 GROUP_SECONDS = 20.0  # a group that is being made has no node for a moment
 OFF_SECONDS = 60.0  # between two restarts of a server that switches JetStream off
@@ -48,10 +44,10 @@ log = structlog.get_logger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class GuardSettings:
-    """What is guarded.
+    """The settings of a nats-server's watchdog.
 
-    stream: the ledger's. replicas: of it. members: names of all members' servers, which are those of the SPs,
-    as they are when it is called. folder: of the node's own data. disk: the watermarks.
+    stream, replicas: of the ledger. members: returns the current members' server names, which are the SPs'
+    names. folder: the node's data folder. disk: the free space thresholds.
     """
 
     stream: str
@@ -62,15 +58,15 @@ class GuardSettings:
 
 
 def _ignored(_: bool) -> None:  # noqa: FBT001 - the form of the callback
-    """What is told where nobody takes input."""
+    """Ignore disk state changes; the default callback."""
 
 
 class ServerGuard:
-    """The guard of an embedded server, which it makes.
+    """The watchdog that creates, checks and repairs the node's embedded nats-server.
 
-    archived: the last sequence that the stream must have, as this node's archive has it; 0 while the stream
-    may still have to be made. accepting: told False when the disk is low, and True when it is no more.
-    is_gone: whether the members' servers say that there is no such stream.
+    archived: returns the last sequence in this node's archive, or 0 if the stream may not exist yet.
+    accepting: called with False when the disk is low and True when it recovers. is_gone: returns whether the
+    servers report that the stream does not exist.
     """
 
     def __init__(
@@ -108,11 +104,11 @@ class ServerGuard:
 
     @property
     def state(self) -> GuardState:
-        """How it stands now."""
+        """The watchdog's current state."""
         return self._report.state
 
     async def run(self) -> NoReturn:
-        """Watch until cancelled. Raises LedgerDamagedError where only a person can go on."""
+        """Poll the server until cancelled. Raises LedgerDamagedError if an operator must intervene."""
         loop = asyncio.get_running_loop()
         next_look = loop.time()
         while True:
@@ -129,7 +125,7 @@ class ServerGuard:
             await asyncio.sleep(TICK_SECONDS)
 
     def _tell_trouble(self, now: float) -> None:
-        """A server that does not start is a person's business after a while, unless it is known why."""
+        """Escalate a server that keeps failing to start, unless the cause is already reported."""
         trouble = None if self.server.ready or self._disk.low is not None else self.server.trouble
         known = self._report.word not in {Condition.WELL, Condition.CHECKING}
         if self._down.seconds("down" if trouble else None, now) >= ILL_SECONDS and not known:
@@ -148,7 +144,7 @@ class ServerGuard:
         await self._judge(look, now)
 
     async def _judge(self, look: Look, now: float) -> None:
-        """Do what the gravest thing that was seen asks for."""
+        """Act on the most serious problem in a snapshot."""
         if look.corruption is not None:
             await self._condemn(Verdict(look.corruption, whole=True))
         elif look.off:
@@ -167,7 +163,7 @@ class ServerGuard:
             await self._nurse(look, now)
 
     async def _condemn(self, verdict: Verdict) -> None:
-        """Stop the server before anything else; then the admission resynchronises it, or nobody can."""
+        """Stop the server at once, then mark its store for resynchronisation."""
         self._restarted_in_vain = False
         await self.server.fence()
         self._admission.condemn(verdict)
@@ -219,7 +215,7 @@ class ServerGuard:
         )
 
     async def _is_stuck(self, look: Look, now: float) -> bool:
-        """Whether the copy gets nothing more while others go on: restarted once, then resynchronised."""
+        """Return whether the copy has stalled while others advance; restart once, then resynchronise."""
         why = None
         if self._groupless.seconds("groupless" if look.is_groupless else None, now) >= GROUP_SECONDS:
             why = f"it does not take part in Raft: {look.illness}"
@@ -238,7 +234,7 @@ class ServerGuard:
         return True
 
     async def _nurse(self, look: Look, now: float) -> None:
-        """Nothing is damaged: is it well besides."""
+        """Check the health of a server that has no damage."""
         if self._ill.seconds("ill" if look.illness else None, now) >= ILL_SECONDS:
             away = await self._away()
             together = self._together.seconds("together" if not away else None, now)
@@ -260,7 +256,7 @@ class ServerGuard:
         return f"; not connected: {names}. Ask their operators whether their nodes run" if missing else ""
 
     async def _sweep_on(self, now: float) -> None:
-        """One more file of the sweep, which begins once a day."""
+        """Hash one more block file of the daily scan."""
         if self._sweep.done and (not self._swept or now - self._swept >= SWEEP_SECONDS):
             self._swept = now
             self._sweep.begin()

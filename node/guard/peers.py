@@ -1,7 +1,7 @@
-"""What the other members hold, asked while the own server is down.
+"""Querying which blocks the other members hold while this node's nats-server is down.
 
-A server without a store joins the cluster under another name; by way of it the stream's leader is asked. Its
-word alone decides: only the leader knows who is behind.
+A temporary server without a store joins the cluster under another name and queries the stream's leader,
+because only the leader knows which replicas are behind.
 """
 
 import asyncio
@@ -29,11 +29,10 @@ REQUEST_SECONDS = 1.0
 
 @dataclass(frozen=True, slots=True)
 class Others:
-    """The other members' servers, as their leader sees them.
+    """The other members' nats-servers, as the stream's leader sees them.
 
-    connected: names of those that could be reached at all. leader: of the stream, None where there is none.
-    holders: names of those, the leader among them, that have all of it. messages, first, last: of the leader.
-    serves: whether the own server is one of those that should hold the stream.
+    connected: the reachable ones. leader: None if there is none. holders: those with the whole stream,
+    including the leader. messages, first, last: the leader's. serves: this node's server should be a replica.
     """
 
     connected: tuple[str, ...]
@@ -46,10 +45,10 @@ class Others:
 
 
 def obstacle(others: Others, *, members: Iterable[str], replicas: int, archived: int) -> str | None:
-    """Why the own server must not begin with nothing yet; None where the others hold everything.
+    """Return why this node's server may not restart with an empty store yet; None if that is safe.
 
-    A majority of all replicas must be others, complete: then an empty server can neither be elected, nor
-    elect somebody who lacks a block. archived: the last sequence of the node's archive.
+    A majority of all replicas must be complete peers, so that an empty server can neither be elected nor
+    elect one that lacks a block. archived: the last sequence in the node's archive.
     """
     away = sorted(set(members) - set(others.connected))
     missing = f"; not connected: {', '.join(away)}" if away else ""
@@ -67,7 +66,7 @@ def obstacle(others: Others, *, members: Iterable[str], replicas: int, archived:
 
 
 def others_in(info: Mapping[str, Any], connected: Iterable[str], own: str) -> Others:
-    """What an answer of STREAM.INFO says of the others. own: the name of this node's server."""
+    """Parse the peers' state from a STREAM.INFO response. own: the name of this node's server."""
     cluster = info.get("cluster") or {}
     leader = str(cluster.get("leader") or "") or None
     peers = cluster.get("replicas") or ()
@@ -85,7 +84,7 @@ def others_in(info: Mapping[str, Any], connected: Iterable[str], own: str) -> Ot
 
 
 async def asked(settings: ServerSettings, stream: str) -> Others:
-    """Join the cluster for a moment and ask. Raises ServerError or OSError where that cannot be done."""
+    """Join the cluster briefly and return the peers' state. Raises ServerError or OSError."""
     password = secrets.token_hex(32)
     config = _config_file(settings)
     config.with_suffix(".log").unlink(missing_ok=True)
@@ -107,7 +106,7 @@ async def asked(settings: ServerSettings, stream: str) -> Others:
 
 
 async def end_asking(settings: ServerSettings) -> None:
-    """End a server that was asking when its daemon was killed."""
+    """Stop a temporary nats-server that was left querying the peers when its daemon was killed."""
     await NatsProcess(Path(), _config_file(settings)).end_orphan()
 
 
@@ -135,5 +134,5 @@ async def _stream_info(url: str, password: str, stream: str) -> dict[str, Any]:
 
 
 async def _unheard(error: Exception) -> None:
-    """The connection lives for seconds: what goes wrong with it shows in the answer that is not there."""
+    """Ignore errors of the short-lived connection: they show as a missing response."""
     del error

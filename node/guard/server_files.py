@@ -1,4 +1,4 @@
-"""The files of a nats-server's store, as the guard handles them: nothing in it is ever deleted, but moved.
+"""The files of a nats-server's store, which the watchdog moves aside when they are damaged.
 
     <directory>/store/jetstream/$G/streams/<stream>/   the stream: msgs/1.blk, 2.blk ..., msgs/index.db
     <directory>/store/jetstream/$SYS/_js_/             its Raft groups, and the cluster's
@@ -24,7 +24,7 @@ def _now() -> datetime:
 
 @dataclass(frozen=True, slots=True)
 class ServerStore:
-    """The store below a server's `directory`. stream: the ledger's. clock: for the names of asides."""
+    """The JetStream files under a nats-server's `directory`. stream: the ledger's. clock: names asides."""
 
     directory: Path
     stream: str
@@ -32,7 +32,7 @@ class ServerStore:
 
     @property
     def root(self) -> Path:
-        """Where JetStream keeps everything."""
+        """The folder with all of JetStream's data."""
         return self.directory / "store" / "jetstream"
 
     @property
@@ -42,29 +42,29 @@ class ServerStore:
 
     @property
     def exists(self) -> bool:
-        """Whether a server has ever kept anything here."""
+        """Whether a server has ever stored anything here."""
         return self.root.is_dir()
 
     def size(self) -> int:
-        """Bytes in all its files."""
+        """Return the total size of the store's files in bytes."""
         return sum(path.stat().st_size for path in self.root.rglob("*") if path.is_file())
 
     def forget_index(self) -> None:
-        """Remove the stream's index: without it a server reads every block, and checks every checksum."""
+        """Delete the stream's index, so that the server verifies every block at its next start."""
         (self.blocks / "index.db").unlink(missing_ok=True)
 
     def move_stream_aside(self) -> Path | None:
-        """Move the stream out of the way, in one step; where it is now, None if there was none.
+        """Move the stream's folder aside atomically; return its new path, or None if there was none.
 
-        Raft's own files stay: by them the server knows how far its log went and for whom it has voted. So it
-        cannot lead before it has all of the stream back, nor elect anybody who has less than it had.
+        Raft's files stay, so the server remembers its log position and vote. It therefore cannot lead until
+        it has the whole stream again, nor elect a server that has less than it had.
         """
         return self._move(self.blocks.parent)
 
     def move_all_aside(self) -> Path | None:
-        """Move the whole store out of the way, in one step; where it is now, None if there was none.
+        """Move the whole store aside atomically; return its new path, or None if there was none.
 
-        The server then begins like a new member: only safe while others hold everything (node.guard.peers).
+        The server then starts like a new member: safe only while peers hold everything (node.guard.peers).
         """
         return self._move(self.root)
 
@@ -80,12 +80,12 @@ class ServerStore:
         return moved
 
     def drop_old_asides(self, keep: int = ASIDES_KEPT) -> None:
-        """Remove all asides but the last `keep`."""
+        """Delete the damaged stores that were moved aside, except the newest `keep`."""
         for old in self.asides()[: -keep or None]:
             shutil.rmtree(old)
 
     def asides(self) -> list[Path]:
-        """The stores that were moved aside, oldest first."""
+        """Return the folders of damaged stores that were moved aside, oldest first."""
         folder = self.directory / "aside"
         return sorted(folder.iterdir()) if folder.is_dir() else []
 

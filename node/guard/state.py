@@ -1,4 +1,4 @@
-"""How the guard of a nats-server stands: shown by `yakujo status`, and logged whenever it changes."""
+"""The state of the nats-server's watchdog, shown by `yakujo status` and logged on each change."""
 
 import time
 from collections.abc import Callable
@@ -11,10 +11,10 @@ log = structlog.get_logger(__name__)
 
 
 class Condition(StrEnum):
-    """The state in one expression.
+    """The nats-server's condition according to its watchdog.
 
-    CHECKING: it is being looked at, or has just been started. FENCED: it is kept stopped, as it is damaged.
-    RESYNCHRONISING: it gets the ledger back from its peers. DISK_LOW: nothing is taken from clients.
+    CHECKING: being verified, or just started. FENCED: kept stopped because it is damaged. RESYNCHRONISING:
+    refilling the ledger from its peers. DISK_LOW: client input is paused.
     """
 
     WELL = "well"
@@ -29,13 +29,12 @@ GRAVE = {Condition.FENCED, Condition.NEEDS_A_PERSON, Condition.DISK_LOW}
 
 
 class GuardState(BaseModel):
-    """The state with its reason. text: what is wrong, what is done about it, and what a person must do.
+    """A snapshot of the nats-server watchdog's state. word: the condition. text: its cause and remedy.
 
-    since: when this state began, written: when it was looked at last, in seconds since 1970, UTC. looks: how
-    often the server has been looked at. fenced, resynchronised, restarted: how often the guard has done so
-    since the node's start. sequence: the last one of the server's own copy, None where that is not known.
-    target: the one to reach while it is resynchronised. free_bytes, used_percent: of the fullest file system
-    that the ledger lies on.
+    since, written: when this state began and was last checked, in seconds since 1970. looks: the number of
+    polls. fenced, resynchronised, restarted: how often each happened since the node started. sequence: the
+    last one in the server's copy, if known. target: the sequence that a resynchronisation must reach.
+    free_bytes, used_percent: of the ledger's fullest file system.
     """
 
     model_config = ConfigDict(frozen=True, extra="ignore")
@@ -55,7 +54,7 @@ class GuardState(BaseModel):
 
 
 class Report:
-    """What is known now, from which the state is made. The attributes after `state` are free to be set."""
+    """The watchdog's mutable record of conditions and counters, from which `state` is built."""
 
     def __init__(self, clock: Callable[[], float] = time.time) -> None:
         self._clock = clock
@@ -70,12 +69,12 @@ class Report:
 
     @property
     def word(self) -> Condition:
-        """The state of the server itself, whatever the disk is like."""
+        """The server's own condition, regardless of disk space."""
         return self._word
 
     @property
     def state(self) -> GuardState:
-        """All of it, unchangeable. A low disk is shown where nothing graver is to be said."""
+        """An immutable snapshot. It shows a low disk unless the server's condition is more serious."""
         word, text = self._word, self._text
         if self._low is not None and word in {Condition.WELL, Condition.CHECKING}:
             word, text = Condition.DISK_LOW, self._low
@@ -95,7 +94,7 @@ class Report:
         )
 
     def say(self, word: Condition, text: str) -> None:
-        """The server is in this state now; logged where it is another one than before."""
+        """Set the server's condition and its explanation, and log any change."""
         shown = self.state.word
         changed = word is not self._word
         graver = word in GRAVE and text != self._text
@@ -106,7 +105,7 @@ class Report:
             tell("watchdog of this node's nats-server", state=word.value, text=text)
 
     def disk(self, low: str | None) -> None:
-        """Whether the disk is low now, and why."""
+        """Record why the disk is low, or None if it is not, and log any change."""
         shown, was = self.state.word, self._low
         self._low = low
         self._note(shown)
@@ -120,21 +119,21 @@ class Report:
 
 
 class Duration:
-    """How long the same has been the matter: asked at each look, it counts from the first in a row."""
+    """A timer of how long the same problem has been seen in consecutive polls."""
 
     def __init__(self) -> None:
         self._what: object = None
         self._since = 0.0
 
     def seconds(self, what: object, now: float) -> float:
-        """For how long `what` has been told by now; 0.0 for None, which says that nothing is the matter.
+        """Record the current problem `what`, and return how long it has lasted; 0.0 for None.
 
-        now: in seconds, of a clock that only goes forward.
+        now: seconds on a monotonic clock.
         """
         if what != self._what:
             self._what, self._since = what, now
         return 0.0 if what is None else now - self._since
 
     def end(self) -> None:
-        """Whatever it was, it counts from now on anew."""
+        """Forget the current problem, so that timing starts again."""
         self._what = None

@@ -1,12 +1,12 @@
-"""What clients and institutions have said, and what became of it.
+"""Queries on earlier messages and their results.
 
-fate            who has sent a message; whether it is under way, on the ledger, or answered by the node
-after_restore   what clients hear of the past while a restored node reads it anew
-by_reference    what an institution has said already, under a reference
-on_its_way      what waits for its place on the ledger, by the names in it
-sides           how trades stand, one side at a time
-trade_results   a trade's results, and which of them states how it stands
-aliases         short names for long references
-parts           which messages speak of a part of a trade
-said_elsewhere  which earlier message speaks of a fund already
+fate              each client message's sender and state: pending, on the ledger, or answered locally
+after_restore     which deliveries a restored node repeats
+by_reference      an institution's earlier submissions, by reference
+on_its_way        submissions that wait in the outbox, by reference or link
+sides             the matching state of each side of a trade
+trade_results     a trade's results, and the one that gives its current state
+short_references  resolves short aliases of long references
+parts             messages that cover only some funds of a trade
+said_elsewhere    earlier messages that already cover a fund
 """

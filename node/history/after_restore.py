@@ -1,7 +1,7 @@
-"""What clients hear of the past while a restored node reads the ledger anew.
+"""Decide which deliveries to repeat after a restored node has replayed the ledger.
 
-All of it is kept as told, as the lost store had it. Then they hear what its node may have left unsaid: all of
-the current business day once more, and of earlier days what came after its last block.
+Replayed deliveries count as delivered. Then the current business day's are resent, with any after the lost
+node's last block of an earlier day.
 """
 
 import sqlite3
@@ -13,12 +13,12 @@ _TOLD = "told before"  # a setting: the last delivery that a predecessor has cer
 
 
 def told_by_now(connection: sqlite3.Connection) -> None:
-    """A block of an earlier day shows that its node was there: it has told all that came before."""
+    """Record that the lost node made all deliveries so far, as its block of an earlier day proves."""
     keep_setting(connection, _TOLD, str(delivery_table.last_number(connection)))
 
 
 def tell_the_rest(connection: sqlite3.Connection) -> None:
-    """Have clients hear what they may not have heard."""
+    """Queue the replayed deliveries that clients may not have received before the restore."""
     delivery_table.release_restored(connection, int(setting(connection, _TOLD) or 0))
     drop_setting(connection, _TOLD)
     keep_setting(connection, delivery_table.REPEATED_UPTO, str(delivery_table.last_number(connection)))

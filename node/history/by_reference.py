@@ -1,4 +1,4 @@
-"""What an institution has said already, for messages that repeat a part of it or name one."""
+"""Find an institution's earlier submissions by reference."""
 
 import sqlite3
 from collections.abc import Iterable, Iterator, Sequence
@@ -19,9 +19,9 @@ _LISTS = ("allocations", "funds")
 def said_with(
     connection: sqlite3.Connection, reference: str, sender: str, like: Message | None = None
 ) -> Iterator[tuple[Message, ...]]:
-    """What an institution has said in which something has this reference, the latest first.
+    """Yield the messages of each submission by `sender` that uses a reference, newest first.
 
-    like: a message between the two that are meant: with others, its sender may have used the same reference.
+    like: only those between this message's broker and investor; references may recur with other parties.
     """
     yield from said_on_its_way(connection, reference, sender, like)
     yield from said_on_ledger(connection, reference, sender, like)
@@ -30,20 +30,20 @@ def said_with(
 def said_on_its_way(
     connection: sqlite3.Connection, reference: str, sender: str, like: Message | None = None
 ) -> Iterator[tuple[Message, ...]]:
-    """The same of what waits for its place on the ledger. It may also speak of another by the reference."""
+    """Yield the submissions in the outbox that use or refer to a reference, newest first."""
     yield from _between(like, waiting_with(connection, sender, reference))
 
 
 def said_on_ledger(
     connection: sqlite3.Connection, reference: str, sender: str, like: Message | None = None
 ) -> Iterator[tuple[Message, ...]]:
-    """The same of what has its place on the ledger."""
+    """Yield the submissions on the ledger that use a reference, newest first."""
     found = said_table.submissions_with(connection, reference, sender)
     yield from _between(like, (one.messages for one in found))
 
 
 def waits_as(connection: sqlite3.Connection, reference: str, sender: str) -> Iterator[Message]:
-    """The messages of an institution's that wait for their place on the ledger, and have this reference."""
+    """Yield an institution's messages in the outbox whose own reference is `reference`."""
     waiting = waiting_with(connection, sender, reference)
     return (message for messages in waiting for message in messages if message.reference == reference)
 
@@ -60,7 +60,7 @@ def has_same_sides(one: Message, other: Message) -> bool:
 
 
 def renamed(connection: sqlite3.Connection, submission: Submission) -> Submission:
-    """A submission by a name that its sender has not used for other funds, as before a cancellation."""
+    """Return the submission with a suffix (-2, -3, ...) if its reference was used for other funds."""
     name = submission.messages[0].reference
     for number in count(2):
         before = said_with(connection, name, submission.sender)
@@ -73,7 +73,7 @@ def renamed(connection: sqlite3.Connection, submission: Submission) -> Submissio
 
 
 def has_funds(whole: Sequence[Message], part: Sequence[Message]) -> bool:
-    """Whether a trade says of a fund exactly what a message about that fund says."""
+    """Return whether every fund line in the messages `part` appears unchanged in `whole`."""
     for message in part:
         same = next((one for one in whole if one.kind is message.kind), None)
         for name in _LISTS:
@@ -83,7 +83,7 @@ def has_funds(whole: Sequence[Message], part: Sequence[Message]) -> bool:
 
 
 def has_block(whole: Sequence[Message], document: Tree) -> bool:
-    """Whether a trade has the figures of a message about the block, as far as that could be read."""
+    """Return whether a partly parsed document has the same block figures as the messages `whole`."""
     try:
         block = BlockFigures.model_validate(document.get("block"))
     except ValidationError:

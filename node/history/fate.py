@@ -1,8 +1,7 @@
-"""Who has sent a message, and whether it is under way, on the ledger or answered by this node alone.
+"""Track which client sent each message, and whether it is pending, on the ledger or answered locally.
 
-It is written down when it happens. A table that lacks a message proves nothing: a store can be restored where
-the ledger's past cannot be read, because keys are lost or a day was destroyed. So each block tells its author
-who has sent its messages, as text: the author's store may be lost later.
+A missing row proves nothing: a store can be restored while old entries are unreadable (lost keys, destroyed
+days). So each block also records its messages' senders, for its author to read after losing the store.
 """
 
 import json
@@ -29,7 +28,7 @@ _PARTS = """
 
 
 class Fate(StrEnum):
-    """What became of one message, by its source and client."""
+    """Processing state of one client message, identified by its source digest and client."""
 
     UNKNOWN = ""  # it came before fates were written down, and its store was damaged since
     ANSWERED = "answered"  # refused, or noted as a part of what is still to come: the client was told
@@ -113,9 +112,9 @@ def note(
     raw: int,
     reference: str = "",
 ) -> None:
-    """Remember where a message came from, for its answers, and what became of it.
+    """Record a client message's state, and the mapping and echoed fields that its answers need.
 
-    raw: its arrival. reference: what it calls itself, where this node alone has answered it.
+    raw: id of the received bytes. reference: the message's own, if it was answered only locally.
     """
     connection.execute(
         "INSERT INTO submission (source, client, mapping, echo, raw, fate, reference)"
@@ -129,36 +128,36 @@ def note(
 
 
 def answered_alone(connection: sqlite3.Connection, client: str, reference: str) -> frozenset[Fate]:
-    """What became of a client's messages with this reference of which nothing is on the ledger."""
+    """Return the states of a client's messages with this reference that never reached the ledger."""
     return frozenset(Fate(fate) for (fate,) in each(connection, _ANSWERED_ALONE, client, reference))
 
 
 def consenting(change: str, funds: Iterable[str]) -> dict[str, str]:
-    """What is noted of a message that consents to a change for some of its funds."""
+    """Return the echo fields that record a message's consent to a change for some funds."""
     return {CHANGE: change, _FUNDS: json.dumps(list(funds))}
 
 
 def funds_consented_to(connection: sqlite3.Connection, client: str, change: str) -> frozenset[str]:
-    """The funds for which a client has consented to a change that waits for others."""
+    """Return the funds for which a client has consented to a change that still awaits other funds."""
     return frozenset(fund for (fund,) in each(connection, _CONSENTED, client, change))
 
 
 def withdraw_consent(connection: sqlite3.Connection, client: str, reference: str) -> None:
-    """Count a client's consent for some funds of a change no longer."""
+    """Withdraw the partial consent to a change that a client gave under this reference."""
     connection.execute(_WITHDRAW, (client, reference))
 
 
 def answered_earlier(connection: sqlite3.Connection, client: str, reference: str) -> list[tuple[str, bytes]]:
-    """Digest and bytes of what was answered under an earlier release and may go by this reference."""
+    """Return digest and bytes of messages that an older release answered and that hold this reference."""
     return each(connection, _ANSWERED_EARLIER, client, reference.encode(), LOOKED_THROUGH_MAX)
 
 
 def belong(
     connection: sqlite3.Connection, mapping: str, parts: Iterable[tuple[str, str, int]], whole: str
 ) -> None:
-    """Note which message parts have become, so that what is destroyed with it takes them along.
+    """Link parts to the message assembled from them, so that they are destroyed with it.
 
-    parts: the source, client and raw message of each. whole: the source of the message.
+    parts: the source, client and raw id of each. whole: the source of the assembled message.
     """
     connection.executemany(
         "INSERT INTO submission (source, client, mapping, echo, raw, fate)"
@@ -179,12 +178,12 @@ def mark_ordered(connection: sqlite3.Connection, submissions: Iterable[bytes]) -
 
 
 def source_of(submission: bytes) -> str:
-    """The source that canonical bytes end in: they are not read for it, as it is asked of each message."""
+    """Return the source digest at the end of a submission's canonical bytes, without parsing them."""
     return submission.rpartition(b'"source":"')[2].partition(b'"')[0].decode()
 
 
 def known_of(connection: sqlite3.Connection, raws: Sequence[int]) -> dict[int, set[str]]:
-    """The sources of some arrivals that were dealt with; nothing of one that is read for the first time."""
+    """Return the sources already processed for each raw message id; new raw messages are absent."""
     query = "SELECT raw, source FROM submission WHERE raw IN (SELECT value FROM json_each(?))"
     found: dict[int, set[str]] = {}
     for raw, source in each(connection, query, json.dumps(raws)):
@@ -193,7 +192,7 @@ def known_of(connection: sqlite3.Connection, raws: Sequence[int]) -> dict[int, s
 
 
 def read_lost_again(connection: sqlite3.Connection) -> None:
-    """Have what was lost on its way to the ledger read again, and nothing else of its arrivals."""
+    """Mark for reprocessing only those messages that left the outbox but never reached the ledger."""
     connection.execute(f"CREATE TEMP TABLE lost AS {_LOST}")
     connection.execute(f"INSERT INTO lost {_PARTS_OF_LOST}")
     raw_table.read_lost_again(connection)
@@ -202,14 +201,14 @@ def read_lost_again(connection: sqlite3.Connection) -> None:
 
 
 def left_here(connection: sqlite3.Connection) -> list[str]:
-    """What this store alone has: clients' messages on their way to the ledger, by client and origin."""
+    """List, as "client: origin", the messages that only this store holds, up to NAMED_MAX."""
     rows = each(connection, _LEFT_HERE, NAMED_MAX + 1)
     named = [f"{client}: {came_as(origin)}" for client, origin in rows[:NAMED_MAX]]
     return [*named, "and more"] if len(rows) > NAMED_MAX else named
 
 
 def came_as(origin: str) -> str:
-    """What an arrival is called for people: the name of its file, if it was one."""
+    """Return a received message's origin for display: the file name, if it came in a file."""
     found = _FILE.fullmatch(origin)
     return found["name"] or found["list"] or "" if found else origin
 
@@ -217,10 +216,10 @@ def came_as(origin: str) -> str:
 def origins_of(
     connection: sqlite3.Connection, submissions: Iterable[bytes], *, in_short: bool = False
 ) -> bytes | None:
-    """Who has sent these submissions, in canonical bytes; None where no client has.
+    """Encode as JSON which clients sent these canonical submissions; None if no client did.
 
-    That is each client with what its answers repeat, and the messages that have become these.
-    in_short: without what answers repeat of single parts.
+    Each row has the client, its mapping and echoed fields; parts of assembled messages are included.
+    in_short: omit the echoed fields of single parts.
     """
     told: dict[str, list[tuple[Any, ...]]] = {source_of(one): [] for one in submissions}
     sources = json.dumps(list(told))
@@ -235,7 +234,7 @@ def origins_of(
 
 
 def keep_origins(connection: sqlite3.Connection, origins: bytes, at: int) -> None:
-    """Note what `origins_of` told, as far as it is not known. at: when the messages were put in order."""
+    """Store the senders that `origins_of` encoded, unless known. at: the time of their block."""
     for source, client, mapping, echo, origin in json.loads(origins):
         name = origin or f"{at}:{source}"
         raw_table.insert(connection, client, name, at, raw_table.NOTHING, b"", state="ordered")

@@ -1,7 +1,7 @@
-"""What waits for its place on the ledger, found by the names in it.
+"""Find submissions that wait in the outbox, by the references and links in them.
 
-In a rush or an outage thousands of messages wait, and some ask about the others. So the store's writer keeps
-their names in a table in its memory, from the first question on. Others look through all that waits.
+Thousands may wait during a peak or an outage, so the store's writer indexes them in a temporary table from
+the first query on. Other connections scan the outbox.
 """
 
 import json
@@ -43,9 +43,9 @@ _HOLDING: Final = """
 
 
 def waiting_with(connection: sqlite3.Connection, sender: str, *names: str) -> Iterator[tuple[Message, ...]]:
-    """What an institution has said that waits and has one of these names, the latest first.
+    """Yield the messages of each pending submission that contains one of `names`, newest first.
 
-    A name is a reference of a message or a fund, its own or one that it speaks of, or the value of a link.
+    A name is a message's or fund's own reference, a reference that it cites, or the value of a link.
     """
     if isinstance(connection, Connection) and connection.is_writer:
         _keep_names(connection, sender)
@@ -63,17 +63,17 @@ def waiting_submissions(connection: sqlite3.Connection, sender: str) -> Iterator
 
 
 def is_cancelling(connection: sqlite3.Connection, sender: str) -> bool:
-    """Whether any cancellation of an institution's waits."""
+    """Return whether an institution has a cancellation waiting in the outbox."""
     return any(waiting_with(connection, sender, _ANY_CANCELLATION))
 
 
 def notices_like(connection: sqlite3.Connection, notice: ExecutionNotice) -> Iterator[Message]:
-    """Its broker's notices that wait, came by themselves, and are of the same quantity of the same trade."""
+    """Yield the broker's pending stand-alone execution notices for the same trade and quantity."""
     return (one for (one,) in waiting_with(connection, notice.broker.lei or "", _what_is_traded(notice)))
 
 
 def funds_named(message: Message) -> tuple[Allocation | FundFigures, ...]:
-    """What a message says of single funds."""
+    """Return a message's allocations and per-fund figures."""
     return (*getattr(message, "allocations", ()), *getattr(message, "funds", ()))
 
 

@@ -1,4 +1,4 @@
-"""What a side calls its trade, also where a message has no reference, such as an acknowledgement in FIX."""
+"""Find a party's reference for a trade, even if its message has none, like a FIX acknowledgement."""
 
 import sqlite3
 from collections.abc import Iterable
@@ -9,9 +9,9 @@ from node.store import outcome_table
 def own_names(
     connection: sqlite3.Connection, trade: str, author: str, said: Iterable[tuple[str, str]]
 ) -> list[str]:
-    """The references of a side's messages about a trade; that of an earlier one where these have none.
+    """Return the references of a party's messages about a trade, or else its last block reference.
 
-    said: the reference and the digest of each message. One without a reference goes by its digest.
+    said: each message's reference and digest. A message without a reference has its digest as one.
     """
     every = list(said)
     named = dict.fromkeys(reference for reference, digest in every if reference != digest)

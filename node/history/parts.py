@@ -1,7 +1,7 @@
-"""Which messages speak of a part of a trade: a confirmation of one fund, or a split that comes fund by fund.
+"""Find messages that cover only some funds of a trade, such as a confirmation of one fund.
 
-A result names the messages that the trade as a whole rests on. Where none states the whole block, these are
-all that name a fund. Each of them is to hear of its own funds. Which these are, the ledger's entries say.
+A result cites the messages behind the whole trade. If none states the whole block, it cites all that name a
+fund, and each is answered about its own funds only.
 """
 
 import sqlite3
@@ -18,9 +18,9 @@ _STATES_BLOCK = (Kind.EXECUTION_NOTICE, Kind.ALLOCATION_INSTRUCTION)
 
 
 def parts_of(connection: sqlite3.Connection, result: Result, role: Role) -> Parts:
-    """The messages of a side that speak of a part, while the trade is open.
+    """Return a party's messages that cover only some funds of an open trade, by source digest.
 
-    That the trade is agreed, taken back or to be changed, or that the block differs, they hear as all do.
+    Empty if the trade is agreed, cancelled or being changed, or its block differs: all get that answer.
     """
     is_open = result.status in _OPEN and result.change is None and not result.requests
     if not is_open or result.block.status is Status.MISMATCHED:

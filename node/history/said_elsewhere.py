@@ -1,4 +1,4 @@
-"""Which earlier message of the same author speaks of a fund already, and of the same block."""
+"""Find an earlier message by the same sender that covers the same fund of the same block."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -15,7 +15,7 @@ _OWN_BLOCK = {Role.BROKER: LinkKind.BROKER_BLOCK, Role.INVESTOR: LinkKind.INVEST
 
 
 def said_elsewhere(connection: sqlite3.Connection, submission: Submission, account: str) -> str | None:
-    """The author's earlier message about the fund with this code; None where there is none."""
+    """Return the reference of the sender's earlier message about this fund of the block, or None."""
     for _, line, name in _lines(connection, submission):
         if account_of(line.account).code == account:
             return name
@@ -23,9 +23,9 @@ def said_elsewhere(connection: sqlite3.Connection, submission: Submission, accou
 
 
 def fund_corrected(connection: sqlite3.Connection, submission: Submission) -> tuple[str, str] | None:
-    """The code of the one fund of a message, and the earlier message with the same part of the block.
+    """Return the fund code and reference of the earlier message that a one-fund message corrects.
 
-    None where there is none, or its author may be taking it back now.
+    Fund, quantity, date and side must be equal. None if there is none, or a cancellation is pending.
     """
     parts = [part for one in submission.messages for part in funds_named(one)]
     terms = getattr(submission.messages[0], "terms", None)

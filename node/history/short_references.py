@@ -1,4 +1,4 @@
-"""What the aliases of long references mean: a client that hears a short name for a message answers by it."""
+"""Resolve the short aliases that clients receive, and reply with, in place of long references."""
 
 import sqlite3
 from collections.abc import Iterator, Mapping
@@ -15,13 +15,13 @@ _BETWEEN = "sender FROM reference WHERE ? IN (sender, counterparty) AND"
 def meant_by(
     connection: sqlite3.Connection, alias: str, query: str, institution: str
 ) -> Iterator[tuple[str, str]]:
-    """The references that `alias` may stand for, and what else `query` asks for: "sender FROM ... AND"."""
+    """Yield each reference that `alias` may mean, with the column of `query`: "sender FROM ... AND"."""
     for reference, other in _stored(connection, alias, f"reference, {query}", institution):
         yield in_full(alias, reference), other
 
 
 def messages_called(connection: sqlite3.Connection, alias: str) -> list[str]:
-    """The references of the messages, of whatever institution, that `alias` or a part of it may mean."""
+    """Return the message references, of any institution, that `alias` or a part of it may stand for."""
     return [reference for (reference,) in _stored(connection, alias, "reference FROM reference WHERE")]
 
 
@@ -42,7 +42,7 @@ def _stored(
 
 
 def with_whole_references(connection: sqlite3.Connection, submission: Submission) -> Submission:
-    """A submission that names other messages as the ledger does, where it names them by an alias."""
+    """Return the submission with aliases of other messages replaced by their full references."""
     named = {name for message in submission.messages for name in _names(message) if len(name) == CHARACTERS}
     whole = {name: _full(connection, name, submission.sender) for name in named if stands_for(name)}
     if all(name == full for name, full in whole.items()):

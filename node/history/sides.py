@@ -1,4 +1,4 @@
-"""How trades stand on the ledger, one side at a time. The matching keeps them and calls a side a `Half`."""
+"""Read the matching state of trades, one side at a time. The matching calls a side a `Half`."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -28,19 +28,19 @@ from canonical.result import Source
 
 
 def side(connection: sqlite3.Connection, name: str | None) -> Half | None:
-    """The side of a trade that has this id."""
+    """Return the side of a trade with this id, or None."""
     kept = _record(connection, half_key(name)) if name is not None else None
     return Half.model_validate_json(kept) if kept is not None else None
 
 
 def change_asked(connection: sqlite3.Connection, *sides: Half) -> Change | None:
-    """The change that waits for consent, of the agreed trade that has these sides."""
+    """Return the change request that awaits consent on the agreed trade with these sides, or None."""
     records = (_record(connection, change_key(each.id)) for each in sides)
     return next((Change.model_validate_json(kept) for kept in records if kept is not None), None)
 
 
 def sides_linked(connection: sqlite3.Connection, between: str, kind: LinkKind, value: str) -> Iterator[Half]:
-    """The sides of a relationship that name an order or a block so, the oldest first."""
+    """Yield a relationship's trade sides that carry this order or block link, oldest first."""
     kept = _record(connection, link_key(between, link_text(kind, value)))
     for card in Index.model_validate_json(kept).cards if kept is not None else ():
         found = side(connection, half_of(card))
@@ -49,7 +49,7 @@ def sides_linked(connection: sqlite3.Connection, between: str, kind: LinkKind, v
 
 
 def sides_like(connection: sqlite3.Connection, message: ExecutionNotice) -> Iterator[Half]:
-    """The sides of a relationship that speak of the same quantity of a security on a trade date."""
+    """Yield a relationship's trade sides with the notice's security, quantity and trade date."""
     broker, investor = message.broker.lei or "", message.investor.lei or ""
     alike = Half(id="", role=Role.BROKER, broker=broker, investor=investor, opened=0, terms=message.terms)
     for key in economics_keys(alike, block_values(message.block))[:1]:
@@ -62,13 +62,13 @@ def sides_like(connection: sqlite3.Connection, message: ExecutionNotice) -> Iter
 def called(
     connection: sqlite3.Connection, between: str, role: Role, reference: str
 ) -> tuple[MessageRecord, ...]:
-    """The messages that one side of a relationship has called so."""
+    """Return the matching's records of the messages that one party sent under a reference."""
     kept = _record(connection, messages_key(between, role, reference))
     return Messages.model_validate_json(kept).messages if kept is not None else ()
 
 
 def sides_of(connection: sqlite3.Connection, between: str, role: Role, reference: str) -> Iterator[Half]:
-    """The sides of trades of which the messages speak that one side has called so."""
+    """Yield the trade sides that a party's messages with this reference belong to."""
     for record in called(connection, between, role, reference):
         found = side(connection, record.half)
         if found is not None:
@@ -76,7 +76,7 @@ def sides_of(connection: sqlite3.Connection, between: str, role: Role, reference
 
 
 def funds_in(connection: sqlite3.Connection, of: Half, source: Source) -> Iterator[Line]:
-    """What a message says of each fund."""
+    """Yield the fund lines that one message contributed to a side of a trade."""
     kept = _record(connection, lines_key(of.id, source))
     yield from lines_of(Lines.model_validate_json(kept)) if kept is not None else ()
 

@@ -39,7 +39,7 @@ _MAY_HAVE_UNLIKE_DETAILS = """
 
 
 class ResultHeader(BaseModel):
-    """The fields of a result that tell its role; much faster to parse than the whole result."""
+    """The identifying and status fields of a result; much faster to parse than the whole result."""
 
     id: str
     position: int
@@ -75,12 +75,12 @@ def _is_reply(name: str, position: int, contract: str, trade: str, status: str) 
 
 
 def states_standing(result: Result | ResultHeader) -> bool:
-    """Return whether a result states how block and funds compare. One about a change request does not."""
+    """Return whether a result gives the state of block and funds, unlike a reply or change request."""
     return result.change is None and not is_reply_only(result)
 
 
 def add_repeated_details(funds: tuple[FundState, ...], reply: Result) -> tuple[FundState, ...]:
-    """Add to agreed funds the unlike settlement details that a repeated confirmation showed both sides."""
+    """Add to agreed funds the settlement-detail differences found by a repeated confirmation."""
     news = {fund.account: fund for fund in reply.funds if {one.author for one in fund.sources} == set(Role)}
 
     def updated(fund: FundState, repeated: FundState) -> FundState:
@@ -95,7 +95,7 @@ def add_repeated_details(funds: tuple[FundState, ...], reply: Result) -> tuple[F
 
 
 def find_standing(connection: sqlite3.Connection, trade: str, *, unreleased: bool = False) -> Result | None:
-    """Return the result by which a trade stands, with what later replies added to its funds."""
+    """Return the result that gives a trade's current state, with what later replies added to funds."""
     replies = list[Result]()
     for result in map(Result.model_validate_json, iter_results(connection, trade, unreleased=unreleased)):
         if states_standing(result):
@@ -160,5 +160,5 @@ def has_changed_since(connection: sqlite3.Connection, trade: str, position: int)
 
 
 def filter_unlike_details(connection: sqlite3.Connection, trades: Iterable[str]) -> set[str]:
-    """Return the trades that were ever agreed with unlike settlement details, without parsing results."""
+    """Return the trades that were ever agreed with differing settlement details, without parsing."""
     return {trade for (trade,) in each(connection, _MAY_HAVE_UNLIKE_DETAILS, json.dumps(list(trades)))}

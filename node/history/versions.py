@@ -15,9 +15,9 @@ Messages = tuple[Message, ...]
 
 
 class Versions(NamedTuple):
-    """sent: the messages of each version, oldest first. in_force: those of the latest one that still holds.
+    """The versions of a trade that a firm has sent under one number.
 
-    free: the reference for the next version.
+    sent: oldest first. in_force: the latest that still holds. free: the next version's reference.
     """
 
     sent: tuple[Messages, ...]

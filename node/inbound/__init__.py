@@ -1,10 +1,10 @@
-"""What a client sends: received, gathered, read, rewritten in steps, and submitted or refused.
+"""Inbound client messages: received, assembled, parsed, rewritten, and then submitted or rejected.
 
-intake          from the stored bytes to the outbox or to a refusal
-processing      stores what messages say; failed_messages sets aside those that raise an exception
-reader          reads in a process of its own; reading_beside asks it, and plain is what it mostly says
-large_files     files of very many rows, a section at a time
-gathering       trades that come as several messages; multipart keeps their parts
-steps           what a message means beyond what it says
-client_changes  clients are exchanged while the node runs
+intake          takes stored bytes to the outbox or to a rejection
+processing      stores parsed messages; failed_messages sets aside those that raise an exception
+reader          parses in a separate process; reading_beside calls it; plain is its fast path
+large_files     files with very many rows, a section at a time
+gathering       assembles trades that arrive as several messages; multipart tracks their parts
+steps           rewrites that interpret a message in the light of earlier ones
+client_changes  adds, changes and removes clients while the node runs
 """

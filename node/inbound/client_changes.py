@@ -1,12 +1,10 @@
-"""Clients are exchanged while the node runs: those that stay as they are notice nothing.
+"""Add, change and remove clients while the node runs, without disturbing the others.
 
-faults = await serving.prepare(wanted)      then one of these two
-await serving.take_over(wanted, leaving)
-await serving.stay()
+A change is first prepared, and then either committed or aborted.
 
-A client's name that goes to another institution begins anew. All that a client has sent, and all that waits
-for it, is kept by its name. What the institution before had under that name waits under another one, which no
-client can have, until the name is that institution's again.
+A client's messages and queued deliveries are stored under its name. If the name passes to another
+institution, it starts empty: the former institution's data moves to a name that no client can have, until the
+name returns to that institution.
 """
 
 import sqlite3
@@ -33,9 +31,9 @@ Clients = dict[str, Client]
 
 @dataclass(frozen=True, slots=True)
 class Serving:
-    """All that serves clients. clients: by name; exchanged in place. links: by kind.
+    """The running components that serve clients, reconfigured together when clients change.
 
-    doors: what serves the clients of each kind: the links, and what clients come to.
+    clients: by name, updated in place. links: by kind. doors: the links and servers of each kind.
     """
 
     clients: Clients
@@ -47,26 +45,26 @@ class Serving:
     store: Store
 
     def within(self, settings: NodeSettings) -> NodeSettings:
-        """The node's settings with the clients of this moment."""
+        """Return the node's settings with the clients that are served now."""
         clients = tuple(client.settings for client in self.clients.values())
         return settings.model_copy(update={"clients": clients})
 
     async def prepare(self, wanted: Clients) -> list[str]:
-        """Get ready to serve these clients; what keeps any of them from being served."""
+        """Prepare to serve these clients, and return the errors that would prevent it."""
         faults = list(_without_door(wanted, self.doors))
         for kind, door in self.doors.items():
             faults += await door.prepare(_settings_of(kind, wanted))
         return faults
 
     async def stay(self) -> None:
-        """Leave all as it is, after `prepare`."""
+        """Undo `prepare`, and keep serving the current clients."""
         for kind, door in self.doors.items():
             await door.prepare(_settings_of(kind, self.clients))
 
     async def take_over(self, wanted: Clients, leaving: Collection[str]) -> None:
-        """Serve these clients from here on.
+        """Switch to serving these clients.
 
-        leaving: those whose link ends, or begins anew. What they have sent is read with their old settings.
+        leaving: clients whose link stops or restarts. Their stored messages are parsed with the old settings.
         """
         await self.outbound.release(leaving)
         for door in self.doors.values():
@@ -87,7 +85,7 @@ class Serving:
 
 
 def links_by_client(clients: Mapping[str, Client], links: Mapping[str, Link]) -> dict[str, Link]:
-    """The link of each client that is sent what it is told; the others come for it."""
+    """Return the link of each client that is pushed its deliveries; the others poll for them."""
     kinds = {name: client.settings.link.kind for name, client in clients.items()}
     return {name: links[kind] for name, kind in kinds.items() if LINKS[kind].make is not None}
 
@@ -110,7 +108,7 @@ log = structlog.get_logger(__name__)
 
 
 def part_from_others(connection: sqlite3.Connection, clients: Mapping[str, Client]) -> None:
-    """Note whose client each is, and leave each what its institution had under its name."""
+    """Record each client's institution, moving stored data aside if a name has changed hands."""
     for name, client in clients.items():
         own, before = client.institution.lei, setting(connection, f"{_WHOSE}{name}")
         if before == own:

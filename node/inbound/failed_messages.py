@@ -1,4 +1,4 @@
-"""Client messages that an internal error has kept from being processed: set aside, and read again later."""
+"""Set aside client messages that hit an internal error, and reprocess them later."""
 
 import sqlite3
 from collections.abc import Collection, Iterator, Sequence
@@ -41,9 +41,9 @@ _NAMING: Final = ("reference", "replaces", "cancels")
 
 
 class FailedMessage(NamedTuple):
-    """A native message that could not be processed, and what its client is told.
+    """A native message that could not be processed, with the rejection for its client.
 
-    is_whole: the arrival could not even be split into messages.
+    is_whole: the received bytes could not even be split into messages.
     """
 
     source: str
@@ -53,7 +53,7 @@ class FailedMessage(NamedTuple):
 
 
 def read_one_by_one(parser: Parser, client: Client, raw: StoredArrival) -> Iterator[Item | FailedMessage]:
-    """Read an arrival so that an exception costs only the message that causes it."""
+    """Parse received bytes message by message, so that an exception affects only its own message."""
     try:
         messages = sources_in(client, raw.digest, raw.raw)
     except Exception as error:  # noqa: BLE001 - the caller sets it aside with an alarm
@@ -68,7 +68,7 @@ def read_one_by_one(parser: Parser, client: Client, raw: StoredArrival) -> Itera
 
 
 def failed_item(client: Client, item: object, source: str, error: Exception) -> FailedMessage:
-    """Return the failure of a message, with a reply that names it as well as that is possible."""
+    """Build the failure record of a message, with a rejection that identifies it as well as possible."""
     with suppress(Exception):  # the same bug may be in the way of the reply
         match item:
             case Plain():
@@ -83,7 +83,7 @@ def failed_item(client: Client, item: object, source: str, error: Exception) -> 
 
 
 def failed_unread(client: Client, source: str, error: Exception) -> FailedMessage:
-    """Return the failure of a message of which nothing is known."""
+    """Build the failure record of a message that could not be parsed at all."""
     name, said = next(iter(client.settings.reads.values()), ""), Read((), (), "", None, ())
     return FailedMessage(
         source, error, refusal(client, name, said, source, {}, (INTERNAL_ERROR,), unread=True)
@@ -91,7 +91,7 @@ def failed_unread(client: Client, source: str, error: Exception) -> FailedMessag
 
 
 def work_item(client: Client, raw: int, failed: FailedMessage) -> WorkItem:
-    """Describe a failed message of arrival `raw` for a retry."""
+    """Build the work item for retrying a failed message of the raw message `raw`."""
     return WorkItem(
         WorkKind.MESSAGE,
         key=f"{raw}/{failed.source}",

@@ -1,12 +1,12 @@
-"""Trades that come as several messages: each waits for the others, and hears of itself alone.
+"""Assemble trades that arrive as several messages. Each part waits for the others and is answered singly.
 
-    take       a part arrives: it is held, or all have come and are read together
-    review     once nothing else is there to be read: what is wrong with a part that waits, else its receipt
-    overdue    after a while: funds without a message about their block are read so; what is missing is told
-    take_back  a part is cancelled before the others have come
+    arrival    holds an arriving part, or parses all parts together once complete
+    review     after a batch: rejects a faulty waiting part, or sends its receipt
+    overdue    after a delay: accepts funds without a block message; reports what is missing
+    cancel     cancels a part before the others have arrived
 
-What is wrong with one part is told by the reference of that part, and the others go on waiting. What came in
-one file is answered as one message once it is whole.
+A faulty part is rejected by its own reference while the others keep waiting. Parts that came in one file are
+answered as one message once complete.
 """
 
 import sqlite3
@@ -59,7 +59,7 @@ HEAD_SECONDS = 2.0  # that funds wait for a message about their block, which mos
 
 @dataclass(frozen=True, slots=True)
 class PartOutcome:
-    """What becomes of message `number` of raw message `raw`."""
+    """The submission or reply that results from message `number` of the raw message `raw`."""
 
     raw: int
     number: int
@@ -68,7 +68,7 @@ class PartOutcome:
 
 @dataclass(frozen=True, slots=True)
 class CancellationRequest:
-    """A cancellation. mapping, echo: for its answer. source: what it calls itself. cancels: what it names."""
+    """A client's cancellation: its own `source`, the reference it `cancels`, and data for the reply."""
 
     mapping: str
     echo: dict[str, str]
@@ -77,7 +77,7 @@ class CancellationRequest:
 
 
 class Gathering:
-    """Used by the writer's thread alone. parser: by the master data as it is now."""
+    """Assembles multi-message trades. parser: gives the current parser. Writer thread only."""
 
     def __init__(self, parser: Callable[[], Parser]) -> None:
         self._parser = parser
@@ -92,7 +92,7 @@ class Gathering:
     def take(
         self, connection: sqlite3.Connection, client: Client, raw: int, number: int, item: UnresolvedMessage
     ) -> list[PartOutcome]:
-        """What follows from a part; nothing where it waits for the others."""
+        """Hold a part, and return the resulting submissions or replies; empty if it has to wait."""
         rule = _parts_rule(client, item.name)
         if rule.last:
             place = next_place(connection, client.name, item.name, rule, item.decoded, raw)
@@ -128,9 +128,9 @@ class Gathering:
     def review(
         self, connection: sqlite3.Connection, client: Client, arrived: Sequence[PartOutcome]
     ) -> Iterator[PartOutcome]:
-        """What parts hear that have come by themselves: first what is wrong with some, then what others lack.
+        """Yield replies to parts that arrived singly: rejections first, then what the others wait for.
 
-        arrived: all that a raw message holds. Nothing for parts for which others answer.
+        arrived: all items of one raw message. Parts that are answered through others get no reply.
         """
         waiting: list[tuple[PartOutcome, UnresolvedMessage, Read, Group]] = []
         for one in arrived:
@@ -184,7 +184,7 @@ class Gathering:
                 yield client, self._reminder(connection, client, group)
 
     def look_anew(self) -> None:
-        """Have `overdue` look once more at all that waits."""
+        """Have all waiting parts checked again for being overdue."""
         self._seen = {}
 
     def take_back(
@@ -195,9 +195,9 @@ class Gathering:
         number: int,
         asked: CancellationRequest,
     ) -> Iterator[PartOutcome]:
-        """What follows from a cancellation that names what waits; nothing where it does not.
+        """Cancel the waiting parts that a cancellation names, and yield the replies; none if no match.
 
-        The message about the block, or the name that all have in common, takes all of them back.
+        Naming the block message, or the key that all parts share, cancels all of them.
         """
         for group in groups_with(connection, client.name, asked.cancels):
             rule, held = _parts_rule(client, group[1]), held_of(connection, group)
@@ -217,7 +217,7 @@ class Gathering:
                 yield PartOutcome(place.raw, place.item, told)
 
     def unaddressed_cancellation(self, client: Client, item: UnresolvedMessage) -> CancellationRequest | None:
-        """The cancellation that a message is whose other side nobody knows; None where it is none."""
+        """Parse a message with an unknown counterparty as a cancellation; None if it is not one."""
         said = self._read_alone(client, item).said
         cancels = said.document.get("cancels")
         if said.kinds != (Kind.CANCELLATION,) or not isinstance(cancels, str):
@@ -226,7 +226,7 @@ class Gathering:
         return CancellationRequest(item.name, echo, answered_in(client, said, item.source), cancels)
 
     def close(self) -> None:
-        """The batch is done."""
+        """Clear the per-batch caches."""
         self._decoded.shrink()
         self._alone.clear()
         self._joined.clear()
@@ -427,7 +427,7 @@ def _with_block_so_far(connection: sqlite3.Connection, client: Client, item: Ite
 
 
 def cancellation_in(ready: Ready, role: Role) -> CancellationRequest | None:
-    """The cancellation that a submission of `role` is; None where it is none."""
+    """Return the cancellation in a submission by `role`; None if it is not a cancellation."""
     first = ready.submission.messages[0]
     if not isinstance(first, Cancellation):
         return None

@@ -1,11 +1,11 @@
-"""From a client's bytes to sealed entries in the outbox, or to a refusal in the client's own format.
+"""Take a client's bytes to the outbox, or to a rejection in the client's own format.
 
-    stored -> ordered    in the outbox; the ledger orders it
-           -> held       a part of a message whose other parts are still missing
-           -> answered   refused, or it says nothing for the ledger
+    stored -> ordered    in the outbox, for the ledger
+           -> held       a part whose other parts are still missing
+           -> answered   rejected, or it has nothing for the ledger
 
-What is read is worked out beside the writer's thread, then stored in one transaction with its state: a crash
-leaves the raw message as it was, and it is read again.
+Parsing runs outside the writer's thread. Its result is stored in one transaction with the new state, so after
+a crash the raw message is simply parsed again.
 """
 
 import asyncio
@@ -53,11 +53,10 @@ log = structlog.get_logger(__name__)
 
 
 class Inbound:
-    """Takes arrivals and works them off in order. Sets `changed` when outbox or deliveries have grown.
+    """Stores clients' raw messages and processes them in order. Sets `changed` when it queues anything.
 
-    parser: gives one by the master data as it is now. accepts: whether there is room for what arrives; where
-    not, it is refused, so that its sender can turn to another SP. own: is given what goes into the outbox.
-    beside: reads in another process, if there is one.
+    parser: gives the current parser. accepts: whether there is capacity; if not, messages are rejected so
+    that senders can fail over. own: caches what goes into the outbox. beside: the parser process, if any.
     """
 
     def __init__(
@@ -83,7 +82,7 @@ class Inbound:
         self._large = LargeFiles(store, accepts, self._arrived.set)
 
     async def receive(self, arrival: Arrival) -> None:
-        """Store an arrival; on disk when this returns. The same origin again is not stored twice."""
+        """Store a received message durably before returning. A repeated origin is stored once."""
         digest = hashlib.sha256(arrival.raw).hexdigest()
         now = time.time_ns() // 1000
         values = (arrival.client, arrival.origin or f"{now}:{digest}", now, digest, arrival.raw)
@@ -91,7 +90,7 @@ class Inbound:
         self._arrived.set()
 
     async def refused_by_engine(self, client: str, raw: bytes, reject: bytes) -> None:
-        """Keep a message that a link's own engine has refused, with its answer: another may correct it."""
+        """Store a message that a link's engine rejected, and the reject: a later one may correct it."""
         digest, now = hashlib.sha256(raw).hexdigest(), time.time_ns() // 1000
         arrival = StoredArrival(0, client, digest, raw)
         [items] = (
@@ -112,7 +111,7 @@ class Inbound:
         await self._store.write(job)
 
     async def refused_unread(self, oversized: Oversized) -> None:
-        """Answer a file that is too large to be read; it lies in the client's error folder."""
+        """Reject a file that is too large to read; it stays in the client's error folder."""
         text = f"{oversized.name} has {oversized.size} bytes, but the limit is {oversized.size_max}: split it"
         if oversized.kept_as:
             text += f"; it is kept as {oversized.kept_as}"
@@ -121,7 +120,7 @@ class Inbound:
         await self._answer_unread(oversized.client, oversized.origin, raw, problem)
 
     async def taken_in_sections(self, large: LargeFile) -> bool:
-        """See Refusals: a file of very many rows. One that is wrong as a whole is answered at once."""
+        """Store a large file in sections, or reject it whole; return False if it must be read whole."""
         client = self._clients[large.client]
         try:
             survey = await asyncio.to_thread(client.survey, large.file)
@@ -156,7 +155,7 @@ class Inbound:
         self._changed.set()
 
     async def run(self) -> None:
-        """Work off what is stored until cancelled."""
+        """Process stored messages until cancelled."""
         await self._large.forget()  # links hand over again what was being read
         for client, count in await self._store.write(partial(unserved, clients=list(self._clients))):
             log.warning(
@@ -170,11 +169,11 @@ class Inbound:
                 await self._arrived.wait()
 
     def look(self) -> None:
-        """See whether there is anything stored to be read."""
+        """Wake the processing loop to check for stored messages."""
         self._arrived.set()
 
     async def watch_parts(self) -> None:
-        """Tell clients what is missing of trades that come as several messages, until cancelled."""
+        """Report missing parts of multi-message trades to their clients, until cancelled."""
         while True:
             await asyncio.sleep(LOOK_SECONDS)
             async with self._reading:
@@ -182,7 +181,7 @@ class Inbound:
                     self._changed.set()
 
     async def finish_retries(self) -> None:
-        """Return once the messages that are queued for a retry have been read, and try waiting parts anew."""
+        """Process the messages queued for a retry, and have waiting parts checked again."""
         async with self._reading:
             self._processor.look_anew()
             while any(item.client in self._clients for item in self._store.read(list_queued)):
@@ -190,7 +189,7 @@ class Inbound:
                     return
 
     async def worked_off(self, clients: Collection[str]) -> None:
-        """Return when all is read that these clients have sent until now."""
+        """Wait until everything that these clients have sent so far is processed."""
         last = self._store.read(last_raw)
         for client in clients:
             while self._store.read(partial(is_unread, client=client, last=last)):  # noqa: ASYNC110 - only the store knows
@@ -199,7 +198,7 @@ class Inbound:
 
     @asynccontextmanager
     async def at_rest(self) -> AsyncIterator[None]:
-        """While entered, nothing is being read, so that clients can be exchanged."""
+        """Pause processing within the context, so that clients can be changed."""
         async with self._reading:
             yield
         self._arrived.set()

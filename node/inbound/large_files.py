@@ -1,8 +1,8 @@
-"""Files of very many rows: into the store a section at a time, each when the node has worked off the last.
+"""Store files with very many rows a section at a time, each once the previous one is processed.
 
-So neither memory nor the queue to the ledger grows with the file, and other clients' messages go between its
-sections. A section is called by its file and its place in it. After a crash the link hands the same file over
-again: the sections that are stored are left out, and the others follow.
+So neither memory nor the outbox grows with the file, and other clients' messages interleave with it. A
+section is identified by its file and offset. After a crash the link delivers the file again, and sections
+already stored are skipped.
 """
 
 import asyncio
@@ -36,7 +36,7 @@ log = structlog.get_logger(__name__)
 
 
 class FileProgress(PrintedModel):
-    """A large file that is being read. rows: of the whole; stored: how many of them the node has taken."""
+    """Progress of a large file that is being read: its total `rows`, and how many are `stored`."""
 
     client: str
     name: str
@@ -45,7 +45,7 @@ class FileProgress(PrintedModel):
 
 
 class LargeFiles:
-    """Takes large files. accepts: whether there is room for what arrives. stored: called for each section."""
+    """Stores large files by section. accepts: whether there is capacity. stored: called per section."""
 
     def __init__(self, store: Store, accepts: Callable[[], bool], stored: Callable[[], None]) -> None:
         self._store = store
@@ -81,12 +81,12 @@ class LargeFiles:
         await asyncio.to_thread(give_back_freed_memory)
 
     async def forget(self, client: str = "*") -> None:
-        """No file of this client is being read, or of any."""
+        """Clear the progress record of this client's large file, or of all clients'."""
         await self._store.write(partial(_forget, client=client))
 
 
 def files_being_read(connection: sqlite3.Connection) -> list[FileProgress]:
-    """How far large files are."""
+    """Return the progress of each large file that is being read."""
     stored = settings_matching(connection, f"{_PROGRESS}*")
     return [FileProgress.model_validate_json(value) for value in stored.values()]
 

@@ -1,4 +1,4 @@
-"""Messages that are said by several native ones: each part is held in the store until all have come."""
+"""Track messages that arrive in several native parts, each held in the store until all have arrived."""
 
 import hashlib
 import sqlite3
@@ -19,7 +19,7 @@ KEPT_BYTES_MAX = 1_000_000
 
 
 class DecodedParts:
-    """Parts as they were decoded when they came, until the others have come as well."""
+    """Cache of decoded message parts that wait for their remaining parts."""
 
     def __init__(self) -> None:
         self._kept: dict[tuple[int, int], tuple[Client, UnresolvedMessage, int]] = {}
@@ -27,13 +27,13 @@ class DecodedParts:
     def keep(
         self, connection: sqlite3.Connection, client: Client, raw: int, item: int, part: UnresolvedMessage
     ) -> None:
-        """Keep message `item` of raw message `raw`."""
+        """Cache message number `item` of the raw message `raw`."""
         self._kept[raw, item] = client, part, raw_table.read_column(connection, raw, "length(bytes)")
 
     def open(
         self, connection: sqlite3.Connection, client: Client, mapping: str, part: HeldPart
     ) -> UnresolvedMessage:
-        """A part; from its bytes only where it is not kept, or the client's settings are others now."""
+        """Return a decoded part, decoding it again if it is not cached or the client has changed."""
         if (found := self._kept.get((part.raw, part.item))) is not None and found[0] is client:
             return found[1]
         raw = raw_table.read_column(connection, part.raw, "bytes")
@@ -42,19 +42,19 @@ class DecodedParts:
         return self._kept[part.raw, part.item][1]
 
     def forget(self, parts: Iterable[HeldPart]) -> None:
-        """These parts wait no longer."""
+        """Remove these parts from the cache."""
         for part in parts:
             self._kept.pop((part.raw, part.item), None)
 
     def shrink(self) -> None:
-        """Forget the oldest of what is too much to be kept for long."""
+        """Evict the oldest parts until the cache is within KEPT_BYTES_MAX."""
         size = sum(size for _, _, size in self._kept.values())
         while size > KEPT_BYTES_MAX:
             size -= self._kept.pop(next(iter(self._kept)))[2]
 
 
 def place_of_part(client: str, mapping: str, rule: PartsRule, decoded: Decoded) -> PartPlace | None:
-    """The place of a part; None where it does not say it, so that it can only be read alone."""
+    """Return a part's group, number and total; None if it does not state them and must stand alone."""
     key, own, total = (text_at(decoded, at) for at in (rule.key, rule.number, rule.total))
     if not key:
         return None
@@ -72,7 +72,7 @@ def place_of_part(client: str, mapping: str, rule: PartsRule, decoded: Decoded) 
 def uncounted_place(
     connection: sqlite3.Connection, client: str, mapping: str, rule: PartsRule, decoded: Decoded
 ) -> PartPlace | None:
-    """The place of a part that nobody has counted, behind those of its block; None where no block waits."""
+    """Place a part without a total after the held parts of its block; None if no block is waiting."""
     which = (client, mapping, text_at(decoded, rule.key))
     if not which[2] or not rule.head_lacks or not held_of(connection, which, 0):
         return None
@@ -83,9 +83,9 @@ def uncounted_place(
 def next_place(
     connection: sqlite3.Connection, client: str, mapping: str, rule: PartsRule, decoded: Decoded, raw: int
 ) -> PartPlace | None:
-    """The place of a part that says whether it is the last: behind those that are held.
+    """Place a part that carries a last-fragment flag after the parts already held.
 
-    None for a message that is whole by itself. One that is sent again keeps its place. raw: what it came in.
+    None for a message that is complete by itself. A resent part keeps its place. raw: its raw message.
     """
     which = (client, mapping, text_at(decoded, rule.key))
     held = held_of(connection, which)
@@ -98,14 +98,14 @@ def next_place(
 
 
 def missing(held: Sequence[HeldPart]) -> tuple[int, ...] | None:
-    """The numbers of the parts that have not come, 0 for the head; None where nobody has said how many."""
+    """Return the numbers of the missing parts, 0 for the head; None if the total is unknown."""
     total = max((part.total for part in held), default=0)
     come = {part.number for part in held}
     return tuple(number for number in range(total + 1) if number not in come) if total else None
 
 
 def lacking(connection: sqlite3.Connection, group: Group, rule: PartsRule) -> str:
-    """What is missing of a message, in words: "the block's own message, and parts 2-4, 7 of 9"."""
+    """Describe a message's missing parts: "the block's own message, and parts 2-4, 7 of 9"."""
     held = held_of(connection, group)
     numbers = missing(held)
     if numbers is None:
@@ -134,7 +134,7 @@ def _spans(numbers: Sequence[int]) -> Iterator[tuple[int, int]]:
 
 
 def source_of_parts(parts: Iterable[HeldPart]) -> str:
-    """What the message that they say together is called: the same parts give the same source at every SP."""
+    """Return the source digest of the message assembled from these parts, equal at every provider."""
     return hashlib.sha256("/".join(f"{part.digest}.{part.item}" for part in parts).encode()).hexdigest()
 
 

@@ -1,7 +1,7 @@
-"""Messages that go to the ledger as they were read, as most do: the writer needs no more than their bytes.
+"""Fast path for messages that reach the ledger unchanged, as most do: the writer needs only their bytes.
 
-The reader finds that out by the same rewrites that the writer would try. It has no store to give them, so
-whatever asks the store is left to the writer, which alone knows what was said a moment ago.
+The parser process detects them by running the writer's rewrites without a store. Any message whose rewrite
+queries the store is left to the writer, which alone knows the latest submissions.
 """
 
 import sqlite3
@@ -18,7 +18,7 @@ from node.inbound.steps.rewrites import Sent, meaning
 
 
 class Plain(NamedTuple):
-    """What is Ready, without the submission itself. parties: the LEIs of broker and investor."""
+    """A serialized submission that needs no rewrite. parties: the LEIs of broker and investor."""
 
     name: str
     source: str
@@ -28,7 +28,7 @@ class Plain(NamedTuple):
     parties: tuple[str, str]
 
     def ready(self) -> Ready:
-        """The same with all that it says."""
+        """Parse the bytes back into a full submission."""
         submission, digests = read_submission(self.plaintext)
         return Ready(self.name, self.source, self.echo, submission, self.plaintext, digests)
 
@@ -38,26 +38,26 @@ class _NeedsStoreError(Exception):
 
 
 class NoStore(sqlite3.Connection):
-    """What rewrites are given in the place of the store."""
+    """A stand-in connection that raises on any query, to detect rewrites that need the store."""
 
     def __init__(self) -> None:
         super().__init__(":memory:")
 
     @override
     def execute(self, *_: Any) -> Never:
-        """Nothing can be asked."""
+        """Raise, because no store is available."""
         raise _NeedsStoreError
 
     @override
     def executemany(self, *_: Any) -> Never:
-        """Nor written."""
+        """Raise, because no store is available."""
         raise _NeedsStoreError
 
 
 def plain_if_so(
     item: Item, client: Client, parser: Parser, no_store: NoStore, has_book: Callable[[str], bool]
 ) -> Item | Plain:
-    """What a client has sent, as plain where it is. has_book: see Sent."""
+    """Return a submission in serialized form if no rewrite changes it or needs the store; else `item`."""
     if isinstance(item, Ready):
         with suppress(_NeedsStoreError):
             if meaning(Sent(no_store, client, item, parser, no_store.execute, has_book)) is item.submission:

@@ -1,4 +1,4 @@
-"""Stores what clients' messages say: submissions into the outbox, replies into the queue, parts to wait."""
+"""Store parsed client messages: submissions in the outbox, replies in the queue, parts on hold."""
 
 import sqlite3
 import time
@@ -60,7 +60,7 @@ _NO_ROOM = Problem(
 
 
 class MessageProcessor:
-    """Processes messages that have been read. Used by the writer's thread alone. See Inbound."""
+    """Stores parsed client messages as submissions, replies or held parts. Writer thread only."""
 
     def __init__(
         self,
@@ -85,7 +85,7 @@ class MessageProcessor:
         *,
         isolate: bool = False,
     ) -> None:
-        """Store what arrivals say. isolate: set aside each message that raises an exception; it is slower."""
+        """Store a batch of parsed messages. isolate: set aside each one that raises; this is slower."""
         with closing(self._gathering):
             ids = [raw.id for raw, _ in read]
             known, self._retried = known_of(connection, ids), take_retries(connection, ids)
@@ -107,7 +107,7 @@ class MessageProcessor:
             self._retried = {}
 
     def look_at_parts(self, connection: sqlite3.Connection) -> bool:
-        """Join or remind of the parts that have waited long enough; return whether anything followed."""
+        """Assemble or send reminders for overdue parts; return whether anything was queued."""
         found, now = False, time.time_ns() // 1000
         with closing(self._gathering):
             for client, outcomes in self._gathering.overdue(connection, self._clients, now):
@@ -124,7 +124,7 @@ class MessageProcessor:
         return found
 
     def look_anew(self) -> None:
-        """Have `look_at_parts` try once more all that waits."""
+        """Have all waiting parts checked again for being overdue."""
         self._gathering.look_anew()
 
     def _select(
@@ -180,7 +180,7 @@ class MessageProcessor:
     def keep_item(
         self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem
     ) -> str:
-        """Store one item; the state it gives its raw message."""
+        """Store one parsed message, and return the resulting state of its raw message."""
         client = self._clients[raw.client]
         match item:
             case FailedMessage():
@@ -328,7 +328,7 @@ def note_item(
     fate: Fate,
     reference: str = "",
 ) -> None:
-    """Record where a message came from, and what became of it."""
+    """Record a parsed message's client, mapping and processing state."""
     note(
         connection,
         _source(item),

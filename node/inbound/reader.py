@@ -1,4 +1,4 @@
-"""Reads what clients send in a process of its own: pure work, which needs nothing that the writer holds.
+"""A worker process that parses client messages, which needs none of the writer's state.
 
 python -m node.inbound.reader
 """
@@ -25,11 +25,11 @@ from node.store.connections import connect
 from node.store.store import STORE_FILE
 
 Said: TypeAlias = Sequence[Item | Plain]
-"""What one arrival says, in order."""
+"""The parsed messages of one raw message, in order."""
 
 
 class ReaderSetup(NamedTuple):
-    """What a reader is given once. network: the network file, as JSON."""
+    """Start-up parameters of the parser process. network: the network file, as JSON."""
 
     sp: str
     store: Path
@@ -38,7 +38,7 @@ class ReaderSetup(NamedTuple):
 
 
 class Arrived(NamedTuple):
-    """What a client has sent. digest: of the bytes."""
+    """The raw bytes that a client sent, with their digest."""
 
     client: str
     digest: str
@@ -46,7 +46,7 @@ class Arrived(NamedTuple):
 
 
 class ToRead(NamedTuple):
-    """Messages to read. contract: see current_parser. served: where clients have changed."""
+    """Raw messages for the parser process. contract: matching version. served: clients, if changed."""
 
     sent: Sequence[Arrived]
     contract: str | None
@@ -54,7 +54,7 @@ class ToRead(NamedTuple):
 
 
 class Reader:
-    """Reads messages by the master data as the store has it. Used by one thread."""
+    """Parses client messages in a worker process, using the stored master data. Single-threaded."""
 
     def __init__(self, setup: ReaderSetup) -> None:
         self._setup = setup
@@ -71,7 +71,7 @@ class Reader:
         )
 
     def read(self, asked: ToRead) -> list[Said | None]:
-        """What each message says; None for what the node is to read itself."""
+        """Parse each raw message; None for those that the main process must parse itself."""
         self._learned = learn_acts(self._register, self._connection, self._learned)
         self._contract = asked.contract
         if asked.served is not None:
@@ -82,7 +82,7 @@ class Reader:
         return in_step(self._said(sent, books) for sent in asked.sent)
 
     def close(self) -> None:
-        """Let go of the store."""
+        """Close the connections to the store."""
         self._connection.close()
         self._no_store.close()
 
@@ -99,7 +99,7 @@ class Reader:
 
 
 def setup_of(settings: NodeSettings, network: Network) -> ReaderSetup:
-    """What a node's reader is given once."""
+    """Build the start-up parameters of a node's parser process."""
     store = settings.data_folder.absolute() / STORE_FILE
     return ReaderSetup(settings.sp, store, network.model_dump_json(), settings.provider_bic)
 

@@ -1,4 +1,4 @@
-"""What the node's reader has read: see node.inbound.reader."""
+"""Send batches of raw messages to the parser process: see node.inbound.reader."""
 
 from collections.abc import Callable, Sequence
 
@@ -12,7 +12,7 @@ WORTH_ASKING = 4  # messages: fewer are read sooner here
 
 
 class ReadingBeside:
-    """Used in the event loop alone. reader: None for none. parser: by the master data as it is now."""
+    """Sends raw messages to the parser process, if there is one (`reader`). Event loop only."""
 
     def __init__(self, reader: Worker | None, parser: Callable[[], Parser], deliveries: Deliveries) -> None:
         self._reader = reader
@@ -21,7 +21,7 @@ class ReadingBeside:
         self._told: tuple[int, Served | None] = (0, None)
 
     async def read(self, batch: Sequence[Arrived]) -> Sequence[Said | None]:
-        """What each message says; None for those that the node is to read itself."""
+        """Parse a batch in the worker; None for each message that the caller must parse itself."""
         if self._reader is None or len(batch) < WORTH_ASKING:
             return [None] * len(batch)
         told = self._reader.begun, self._deliveries.served

@@ -1,9 +1,9 @@
-"""How a node is and how a trade went: read from the node's store, beside the running node.
+"""Read-only queries on a node's store, for its status and its trades. The node may be running.
 
-view                   the store, opened for questions
+store_reader           a read-only snapshot of the store
 status                 `yakujo status`, with members (and their clocks) and heartbeat (the process)
 trade_summary          the one reader of trades, for commands, API, page and index; with half_outline
-released               a trade's block and funds, as its released results tell them
+released_state         a trade's block and funds according to its released results
 trades, trade_trace    `yakujo trades` and `yakujo trace`
-key_view               `yakujo keys list`
+key_list               `yakujo keys list`
 """

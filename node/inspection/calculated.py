@@ -1,4 +1,4 @@
-"""What the agreed rules make of a trade, whether or not a side has asked for it."""
+"""Calculate a trade's amounts by the agreed rules, whether or not a side has requested it."""
 
 from canonical.calculation.calculation import Calculation
 from canonical.contracts.facade import Book, Half, calculation_of, half_key, sides_of_pair
@@ -10,7 +10,7 @@ from node.store.archive_table import entries_archived
 
 
 def calculated_now(view: View, trade: str) -> Calculation | None:
-    """The shared calculation of what both sides say now; None where it cannot be made."""
+    """Calculate a trade's amounts from both sides' current data; None if that is not possible."""
     half = view.record(half_key(trade), Half)
     if half is None or is_lost(view.connection, half):
         return None

@@ -1,4 +1,4 @@
-"""What each client has sent and been sent since an hour, such as this morning's."""
+"""Count each client's inbound and outbound messages since a given time."""
 
 import sqlite3
 from datetime import datetime
@@ -11,9 +11,9 @@ from node.store.store import each
 
 
 class ClientDay(PrintedModel):
-    """One client. received: messages from it, files counted once; last: when the last one came.
+    """One client's message counts since a given time. received: a file counts once.
 
-    sent: answers and copies to it. refused: of its messages.
+    last: the time of the last message received. sent: answers and copies. refused: rejected messages.
     """
 
     client: str
@@ -24,11 +24,11 @@ class ClientDay(PrintedModel):
 
 
 def client_days(view: View, since: datetime) -> dict[str, ClientDay]:
-    """By client; who has neither sent nor been sent anything is left out."""
+    """Count each client's messages since a time. Clients without traffic are omitted."""
     connection, at = view.connection, microseconds_of(since)
     received = _first_since(connection, "raw", "id", "received", at)
     sent = _first_since(connection, "delivery", "number", "queued", at)
-    # with a +, the rows of that time are read in order, and not those of a client
+    # the + makes SQLite scan by id, not by the index on clients
     arrived = "SELECT client, COUNT(*), MAX(received) FROM raw WHERE id >= ? GROUP BY +client"
     refused = "SELECT client, COUNT(*) FROM refused WHERE at >= ? GROUP BY client"
     found: dict[str, dict[str, object]] = {}
@@ -42,7 +42,7 @@ def client_days(view: View, since: datetime) -> dict[str, ClientDay]:
 
 
 def _first_since(connection: sqlite3.Connection, table: str, key: str, time: str, at: int) -> int:
-    """The first row since a time, searched by halves: times rise with keys."""
+    """Binary-search for the first row at or after a time; times rise with keys."""
     low, high = 0, int(connection.execute(f"SELECT COALESCE(MAX({key}), 0) + 1 FROM {table}").fetchone()[0])  # noqa: S608 - our own words
     query = f"SELECT {time} FROM {table} WHERE {key} >= ? ORDER BY {key} LIMIT 1"  # noqa: S608 - as above
     while low < high:

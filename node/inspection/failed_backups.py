@@ -1,9 +1,4 @@
-"""Whether the last backup has failed: nobody looks at those that a timer takes each night.
-
-with noting(data_folder):       in the command
-    take(…)
-failure_of(data_folder)         for `yakujo status`
-"""
+"""Record a failed backup for `yakujo status`, since nobody watches scheduled backups."""
 
 import json
 import sqlite3
@@ -22,7 +17,7 @@ _FILE = "backup-failed.json"
 
 @contextmanager
 def noting(data_folder: Path) -> Iterator[None]:
-    """Note in the data folder why a backup fails, until one is taken."""
+    """Wrap a backup: record its error in the data folder, or clear the record on success."""
     try:
         yield
     except (YakujoError, OSError, sqlite3.Error) as error:
@@ -38,7 +33,7 @@ def noting(data_folder: Path) -> Iterator[None]:
 
 
 def failure_of(data_folder: Path, time_zone: str) -> Iterator[CodedText]:
-    """When and why the last backup failed, and what to do; nothing where it did not."""
+    """Yield a status finding with the time and reason if the last backup failed."""
     try:
         told = json.loads((data_folder / _FILE).read_bytes())
         at = datetime.fromisoformat(told["at"]).astimezone(ZoneInfo(time_zone))

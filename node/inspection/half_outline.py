@@ -1,4 +1,4 @@
-"""The fields of a half that lists need. They parse in half the time of the matching's whole record."""
+"""The fields that lists need of a half (one side of a trade); twice as fast to parse as the record."""
 
 import json
 import sqlite3

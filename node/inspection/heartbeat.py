@@ -21,7 +21,7 @@ log = structlog.get_logger(__name__)
 
 
 class OperatorAction(BaseModel):
-    """What the node did because an operator said so, or why not."""
+    """The result of an operator's request to the running node, as text with its time."""
 
     model_config = ConfigDict(frozen=True, extra="ignore")
 
@@ -30,9 +30,9 @@ class OperatorAction(BaseModel):
 
 
 class LedgerReading(BaseModel):
-    """How far a node has read what the ledger has had beyond its store since the start, in blocks.
+    """A starting node's progress in catching up with the ledger, in blocks.
 
-    of: 0 while the ledger has not said it. clients_wait: they are served once all is read.
+    of: the total; 0 while unknown. clients_wait: clients are served only once it has caught up.
     """
 
     model_config = ConfigDict(frozen=True, extra="ignore")
@@ -43,16 +43,16 @@ class LedgerReading(BaseModel):
 
     @property
     def told(self) -> str:
-        """The same for people."""
+        """The progress as a phrase for operators."""
         waits = ", then it serves its clients" if self.clients_wait else ""
         how_far = f", {self.read:,} of {self.of:,} blocks" if self.of else ""
         return f"reads the ledger{how_far}{waits}"
 
 
 class Heartbeat(BaseModel):
-    """What a running node says of itself.
+    """The state that a running node writes to a file each second.
 
-    written, started: seconds since 1970, UTC. reading: while it reads what came before its start.
+    written, started: seconds since 1970, UTC. reading: set while it catches up with the ledger.
     """
 
     model_config = ConfigDict(frozen=True, extra="ignore")
@@ -69,7 +69,7 @@ class Heartbeat(BaseModel):
 
 
 class ConnectedSessions(NamedTuple):
-    """What the links say of their clients' sessions now. engine: the FIX engine's process."""
+    """The current client sessions of all links. engine: the FIX engine's process id."""
 
     engine: int | None
     sessions: tuple[SessionStatus, ...]
@@ -77,11 +77,11 @@ class ConnectedSessions(NamedTuple):
 
 
 class OperatorActions(Protocol):
-    """What an operator had the node do. last: the newest first."""
+    """A source of the recent operator actions, for the heartbeat."""
 
     @property
     def last(self) -> Iterable[OperatorAction]:
-        """What was done."""
+        """The recent operator actions, newest first."""
         ...
 
 
@@ -92,10 +92,10 @@ async def beat(
     operating: OperatorActions | None = None,
     reading: Callable[[], LedgerReading | None] = lambda: None,
 ) -> None:
-    """Write the file in `folder` until cancelled.
+    """Write the heartbeat file in `folder` each second until cancelled.
 
-    sessions: how they are now. guard: how the guard of the ledger's server stands. operating: looked at anew.
-    reading: how far the node is with the ledger.
+    The other arguments are polled each time: client sessions, the state of the ledger server's watchdog,
+    recent operator actions, and catch-up progress.
     """
     started = time.time()
     while True:
@@ -127,7 +127,7 @@ def read_pulse(folder: Path) -> Heartbeat | None:
 
 
 def forget_pulse(folder: Path) -> None:
-    """Remove what a node has said that ended: a node that starts would seem to hang since then."""
+    """Delete a stopped node's heartbeat file, or the next node would appear to hang at its start."""
     (folder / PULSE_FILE).unlink(missing_ok=True)
 
 
@@ -140,7 +140,7 @@ def _write(path: Path, pulse: Heartbeat) -> None:
 
 
 def sessions_of(links: Mapping[str, Link], refused: Iterable[RefusedLogon] = ()) -> ConnectedSessions:
-    """How the clients' sessions are now. refused: by what has no sessions, such as the API."""
+    """Collect the client sessions of all links. refused: logons refused elsewhere, as by the API."""
     found = [link for link in links.values() if isinstance(link, SessionLink)]
     return ConnectedSessions(
         engine=next((link.child_pid for link in found if link.child_pid is not None), None),

@@ -1,7 +1,4 @@
-"""The keys of a node and the secrets that they open, as an operator may see them: names and days, never keys.
-
-keys_of(view, keys, next) -> KeyList
-"""
+"""List a node's keys and day secrets for operators: fingerprints and dates, never key material."""
 
 import datetime
 
@@ -18,7 +15,7 @@ from node.store.store import each
 
 
 class SigningKeyShown(PrintedModel):
-    """A key that this node can sign blocks with. in_use: whether it is the one that the members know."""
+    """The fingerprint of a block-signing key. in_use: the members know this node by this key."""
 
     key: str
     is_next: bool
@@ -26,9 +23,9 @@ class SigningKeyShown(PrintedModel):
 
 
 class InstitutionKeysShown(PrintedModel):
-    """The keys for an institution. keys: their fingerprint. delegated: whether it lets this SP act for it.
+    """The keys that this node holds for an institution. keys: their fingerprint.
 
-    announced_until: the last day for which a key of its own is announced.
+    delegated: this SP may act for it. announced_until: the last day for which a key is announced.
     """
 
     lei: str
@@ -39,10 +36,10 @@ class InstitutionKeysShown(PrintedModel):
 
 
 class ChainShown(PrintedModel):
-    """The secrets of a relationship. day: of the last one. retired: nothing more is sealed with that.
+    """The state of a relationship's chain of day secrets. day: of the last secret.
 
-    complete: whether this node can read the relationship from its beginning. granted: known from grants
-    alone; with the next secret it will show whether that was all.
+    retired: that secret encrypts nothing more. complete: this node can read the relationship from its start.
+    granted: known only from grants; the next secret will show whether any is missing.
     """
 
     broker: str
@@ -54,7 +51,7 @@ class ChainShown(PrintedModel):
 
 
 class KeyList(PrintedModel):
-    """All of it. secrets: how many day secrets this node holds."""
+    """The output of `yakujo keys list`. secrets: the number of day secrets that this node holds."""
 
     sp: str
     signing: tuple[SigningKeyShown, ...]
@@ -64,7 +61,7 @@ class KeyList(PrintedModel):
 
 
 def keys_of(view: View, keys: NodeKeys, following: Ed25519PrivateKey | None) -> KeyList:
-    """What this node has. following: the signing key that is to replace the one in use."""
+    """Describe this node's keys and secrets. following: the next signing key, during a rotation."""
     register = stored_register(view.connection, view.network)
     (secrets,) = view.connection.execute("SELECT COUNT(*) FROM day_key").fetchone()
     rows = each(

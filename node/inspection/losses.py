@@ -1,4 +1,4 @@
-"""What a client's format could not say of an answer or a copy, as its mappings are now."""
+"""Find the fields of an answer or copy that a client's format cannot carry, by its current mappings."""
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
@@ -22,7 +22,7 @@ from node.store import delivery_table, outcome_table, said_table
 
 
 class _Losing(Client):
-    """A client that writes nothing, and notes what would be lost."""
+    """A client that records the fields it would lose instead of encoding."""
 
     @override
     def _written(
@@ -40,7 +40,7 @@ class _Losing(Client):
 
 
 def with_losses(view: View, messages: Sequence[Said]) -> list[Said]:
-    """`messages` with what was lost in deliveries to clients whose format says less than the layout."""
+    """Return `messages` with each delivery's fields that the client's format could not carry."""
     known = {c.name: c for c in view.settings.clients if c.format.says_less}
     made: dict[str, _Losing] = {}
 
@@ -52,7 +52,7 @@ def with_losses(view: View, messages: Sequence[Said]) -> list[Said]:
                 settings = known[delivery.client]
                 made[delivery.client] = _Losing(settings, view.register.now, view.settings.provider_bic)
             return delivery.model_copy(update={"lost": _lost(view, made[delivery.client], delivery)})
-        except (YakujoError, ValueError) as error:  # the rest of the trace is told all the same
+        except (YakujoError, ValueError) as error:  # still show the rest of the trace
             found = (PassedOverField(field="", value="", text=f"cannot be told: {error}"),)
             return delivery.model_copy(update={"lost": found})
 
@@ -63,7 +63,7 @@ def with_losses(view: View, messages: Sequence[Said]) -> list[Said]:
 
 
 def _lost(view: View, client: _Losing, delivery: Delivered) -> tuple[PassedOverField, ...]:
-    """What was lost in one delivery; nothing where what it told is not in the store any more."""
+    """Return the fields lost in one delivery; none if its source is no longer stored."""
     client.lost = ()
     keys = delivery_table.find(view.connection, delivery.id)
     assert keys is not None, "it was read at the same moment"
@@ -83,7 +83,7 @@ def _lost(view: View, client: _Losing, delivery: Delivered) -> tuple[PassedOverF
 
 
 def _read_by(view: View, client: Client, source: str) -> tuple[str, dict[str, str]]:
-    """The mapping that read what is answered, and the native type of that."""
+    """Return the mapping that parsed the answered message, and its native message type."""
     query = "SELECT mapping FROM submission WHERE source = ? AND client = ?"
     row = view.connection.execute(query, (source, client.name)).fetchone()
     name = row[0] if row is not None else client.alleged_with or ""

@@ -1,4 +1,4 @@
-"""How the members stand, and ledger time to this node's clock, as far as its copy of the ledger tells."""
+"""The status of the network's members and of ledger time, from this node's copy of the ledger."""
 
 import datetime
 import sqlite3
@@ -16,14 +16,14 @@ from node.store.store import each
 
 EXPIRES_DAYS_MIN = 30
 AHEAD_SECONDS_MAX = 10.0
-STANDING_SECONDS_MAX = 60.0  # a member that is started anew is back before
+STANDING_SECONDS_MAX = 60.0  # longer than a member's restart
 
 
 class MemberStanding(PrintedModel):
-    """A member. last_block: when it made its last one, by its own clock. blocks: how many count.
+    """A member's block and checkpoint status. last_block: by its own clock. blocks: its valid blocks.
 
-    signed_size: the largest size of the ledger that it has signed; agrees: whether this node came to the
-    same there; lag: entries since. None where it has signed none.
+    signed_size: the largest ledger size that it has signed. agrees: this node has the same ledger at that
+    size. lag: entries since then. All three are None if it has signed no checkpoint.
     """
 
     sp: str
@@ -35,7 +35,7 @@ class MemberStanding(PrintedModel):
 
 
 class Expiry(PrintedModel):
-    """What ends soon: a delegation, or the keys of coming days that this node has announced."""
+    """A delegation, or a series of announced day keys, that expires soon."""
 
     institution: str
     what: str
@@ -43,18 +43,18 @@ class Expiry(PrintedModel):
 
 
 def members(connection: sqlite3.Connection, register: Register, size: int) -> tuple[MemberStanding, ...]:
-    """All members as they stand to a ledger of `size` entries."""
+    """Return the status of every member, for a ledger of `size` entries."""
     return tuple(_member(connection, member.sp, size) for member in register.now.members)
 
 
 def agreed_size(standing: tuple[MemberStanding, ...]) -> int | None:
-    """The size up to which all members have signed the same as this node; None where one has signed none."""
+    """Return the ledger size up to which all members' checkpoints agree with this node, or None."""
     sizes = [member.signed_size for member in standing if member.agrees]
     return min(size for size in sizes if size is not None) if len(sizes) == len(standing) and sizes else None
 
 
 def expiries(register: Register, sp: str, today: datetime.date) -> Iterator[Expiry]:
-    """What ends within 30 days for this SP, and day keys that are not announced for tomorrow."""
+    """Yield this SP's delegations that expire within 30 days, and day keys missing for tomorrow."""
     for institution in register.now.institutions:
         own = next((d for d in institution.delegations if d.sp == sp), None)
         if own is None:
@@ -67,7 +67,7 @@ def expiries(register: Register, sp: str, today: datetime.date) -> Iterator[Expi
 
 
 def open_votes(register: Register, sp: str) -> Iterator[str]:
-    """The members' proposals on which an SP has not voted, in words, each with its id and who is for it."""
+    """Describe each proposal on which an SP has yet to vote, with its id and supporters."""
     for one in register.proposals.open if register.is_member(sp) else ():
         if not isinstance(one.act, Joint) and sp not in one.said:
             yield f"{one.id[:SHORT_DIGITS]}: {in_words(one.act)}, wanted by {', '.join(sorted(one.said))}"
@@ -92,11 +92,11 @@ def _member(connection: sqlite3.Connection, sp: str, size: int) -> MemberStandin
 
 
 class TimeStanding(PrintedModel):
-    """at: the hour by the ledger (node.register.ledger_time). lag_seconds: how far this clock is ahead.
+    """Ledger time (`at`; see node.register.ledger_time) compared with this node's clock.
 
-    The lag grows while nothing is said. It is far below nothing where a clock is wrong. held_back_by: the
-    members that have not reached what others have; needed: of those, how many must speak for time to go on.
-    None of them where it does not stand still. fast: members whose clocks are ahead of this one.
+    lag_seconds: how far this clock is ahead; it grows while the ledger is idle, and is far below zero if a
+    clock is wrong. held_back_by: the members that stall ledger time, if any. needed: how many of them must
+    publish for it to advance. fast: members whose clocks are ahead of this one.
     """
 
     at: datetime.datetime
@@ -109,9 +109,9 @@ class TimeStanding(PrintedModel):
 def time_standing(
     connection: sqlite3.Connection, members: Sequence[str], clock: Clock = machine_clock, own: str = ""
 ) -> TimeStanding | None:
-    """How it stands now; None before the first block. members: the SPs that are.
+    """Compare ledger time with this node's clock; None before the first block.
 
-    own: this node's. Where its last block is of a later hour, its clock has been corrected since then.
+    members: all SPs. own: this node's SP, never listed as fast, since its clock has been corrected.
     """
     told, words = stored_time(connection), last_words(connection)
     if not told:
@@ -121,7 +121,7 @@ def time_standing(
     ahead = now + AHEAD_SECONDS_MAX * 1_000_000
     fast = tuple(
         sp for sp in members if told <= ahead < words.get(sp, 0)
-    )  # where told is later, this is slow
+    )  # if ledger time is ahead too, this clock is slow
     others = tuple(sp for sp in fast if sp != own)
     later = [sp for sp in members if words.get(sp, 0) > told and sp not in fast]
     if max((words[sp] for sp in later), default=0) - told <= STANDING_SECONDS_MAX * 1_000_000:
@@ -138,7 +138,7 @@ def describe_expiry(expiry: Expiry) -> CodedText:
 
 
 def time_findings(standing: TimeStanding | None, time_zone: str) -> Iterator[CodedText]:
-    """What an operator must look at."""
+    """Yield status findings for stalled ledger time and wrong clocks."""
     if standing is not None and standing.held_back_by:
         names = ", ".join(standing.held_back_by)
         which = (

@@ -1,4 +1,4 @@
-"""What has become of one message among several that came together: they have one state in the store."""
+"""Derive the state of one message in a file, for which the store holds a single state."""
 
 import sqlite3
 
@@ -8,7 +8,7 @@ ORDERED, ANSWERED = "ordered", "answered"
 
 
 def state_of_message(connection: sqlite3.Connection, source: str, client: str, raw: int, state: str) -> str:
-    """The state of the message `source`, where all that came with it has `state`."""
+    """Return the state of the message `source`, given the `state` of the file that it came in."""
     if state != ORDERED:
         return state
     return ANSWERED if delivery_table.has_direct_answer(connection, source, client, raw) else ORDERED

@@ -1,7 +1,6 @@
-"""What a client's message holds that its format objects to and the node passed over.
+"""Find the fields of a client's message that violate its format but that the node ignored.
 
-The store keeps the bytes as they came, so they are read again by the client's format and mapping as they are
-now.
+The stored raw bytes are parsed again with the client's current format and mapping.
 """
 
 from collections.abc import Sequence
@@ -15,7 +14,7 @@ from node.inspection.view import View
 
 
 def with_passed_over(view: View, messages: Sequence[Said]) -> list[Said]:
-    """`messages` with what was passed over in their arrivals. A refusal says itself what is wrong."""
+    """Return `messages` with each arrival's invalid but ignored fields. Rejected ones are skipped."""
     clients = {c.name: c for c in view.settings.clients if c.format.objects}
     made: dict[str, Client] = {}
     told: list[Said] = []
@@ -31,7 +30,7 @@ def with_passed_over(view: View, messages: Sequence[Said]) -> list[Said]:
                             settings, view.register.now, view.settings.provider_bic
                         )
                     found = _passed_over(made[arrival.client], _bytes(view, arrival.id))
-                except YakujoError as error:  # the rest of the trace is told all the same
+                except YakujoError as error:  # still show the rest of the trace
                     found = (PassedOverField(field="", value="", text=f"cannot be told: {error}"),)
                 arrivals[number] = arrival.model_copy(update={"passed_over": found})
         told.append(said.model_copy(update={"arrivals": tuple(arrivals)}))

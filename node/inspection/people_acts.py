@@ -1,7 +1,6 @@
-"""What people have done and said about trades, by name: for a trace, and for an auditor's file.
+"""List users' actions and trade notes by name, for a trace and for an auditor's export.
 
-A node knows what was done for the institutions that it acts for, and what both sides of their trades have
-said to one another.
+A node knows the actions of the institutions that it serves, and both sides' notes on their trades.
 """
 
 import datetime
@@ -26,12 +25,12 @@ _OF_DAYS = """
 
 
 class PersonAct(PrintedModel):
-    """What somebody has done or said. at: by the market's clock. institution: its name; lei: the same.
+    """A user's action or note on a trade. at: in the market's time zone. institution: its name.
 
-    person: by which name somebody signs in; empty for what was said to both sides, who are not told that.
-    did: acted, proposed, approved, turned down; or note, taken, handed_back, reminder. act: what kind of act
-    it is; offer: its name, the reference of what it sends. seen: the ledger position of the trade as the
-    person saw it. position: where this stands on the ledger; None while it waits. sp: whose block carried it.
+    person: the login name; empty for notes, which do not disclose it. did: acted, proposed, approved, turned
+    down; or note, taken, handed_back, reminder. act: the kind of action. offer: its name, which is the
+    reference of the message it sends. seen: the trade's ledger position as the user saw it. position: the
+    ledger position of this record; None while pending. sp: the member whose block carried it.
     """
 
     at: datetime.datetime
@@ -50,7 +49,7 @@ class PersonAct(PrintedModel):
 
 
 def acts_about(view: View, trades: Iterable[str]) -> tuple[PersonAct, ...]:
-    """All that people have done and said about some trades, as far as this node may read it."""
+    """List the user actions and notes on some trades that this node may read, in ledger order."""
     names = list(trades)
     served = sorted(view.register.now.served_by(view.settings.sp))
     found = (deeds(view.connection, lei, trade=name) for lei in served for name in names)
@@ -59,7 +58,7 @@ def acts_about(view: View, trades: Iterable[str]) -> tuple[PersonAct, ...]:
 
 
 def acts_of(view: View, institution: str, first: datetime.date, last: datetime.date) -> tuple[PersonAct, ...]:
-    """All that people of an institution have done and said on some days."""
+    """List an institution's user actions and notes in a date range, in ledger order."""
     done = [_did(view, one) for one in deeds(view.connection, institution, first=first, last=last)]
     rows = each(view.connection, _OF_DAYS, institution, first.isoformat(), last.isoformat())
     return _ordered([*done, *_said(view, rows)])

@@ -1,4 +1,4 @@
-"""The processes of a running node, by what each does."""
+"""List the processes of a running node, named by role."""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -20,11 +20,11 @@ KINDS: Final = {
     "/data/mqtt/": "MQTT broker",
     "nats-server": "nats-server",
 }
-"""What a child process of a node does, by a word on its command line."""
+"""The role of a node's child process, by a substring of its command line."""
 
 
 class NodeProcess(PrintedModel):
-    """One of them. memory: what it has in the machine's."""
+    """A process of a running node, with its role and resident memory."""
 
     name: str
     pid: int
@@ -32,20 +32,20 @@ class NodeProcess(PrintedModel):
 
 
 def kind_of(command: Sequence[str]) -> str:
-    """What a child process does, by its command line."""
+    """Return the role of a node's child process, from its command line."""
     line = " ".join(command)
     return next((kind for word, kind in KINDS.items() if word in line), "helper")
 
 
 def numbered(kind: str, number: int) -> str:
-    """The name of the number-th process of a kind. Judges always have theirs."""
+    """Name the nth process of a role. The first has no number, unless it is a match worker."""
     return kind if number == 1 and kind != JUDGE else f"{kind} {number}"
 
 
 def processes_of(pid: int) -> Iterator[NodeProcess]:
-    """Those of the node whose daemon has this number, the daemon first: it is the writer."""
+    """Yield the daemon with this pid (the writer), then its child processes."""
     seen = Counter[str]()
-    with suppress(psutil.Error):  # it ends at this moment
+    with suppress(psutil.Error):  # the node is stopping
         daemon = psutil.Process(pid)
         for process in (daemon, *daemon.children(recursive=True)):
             with suppress(psutil.Error):

@@ -1,4 +1,4 @@
-"""What clients sent and was refused, as an operator looks for it."""
+"""List rejected client messages for operators."""
 
 import json
 from collections.abc import Sequence
@@ -14,10 +14,10 @@ from node.store.store import each
 
 
 class RefusedMessage(PrintedModel):
-    """What was wrong with a message.
+    """A client's rejected message, with the reasons.
 
-    reference: its own. came_as: the name of the file, or what the link calls the message. answered: whether
-    the client was told; the formats of custodians have no rejection.
+    came_as: the file name, or the link's name for the message. answered: whether the client got a rejection;
+    custodians' formats have none.
     """
 
     at: datetime
@@ -44,7 +44,7 @@ _REFUSED = """
 
 
 def refused_messages(view: View, client: str | None, find: str | None, limit: int) -> list[RefusedMessage]:
-    """The newest first. find: in the reference or the name of the file."""
+    """List rejected messages, newest first. find: a substring of the reference or file name."""
     rows = each(view.connection, _REFUSED, client, find, limit)
     return [
         RefusedMessage(
@@ -61,6 +61,6 @@ def refused_messages(view: View, client: str | None, find: str | None, limit: in
 
 
 def told_of(view: View, sources: Sequence[str]) -> dict[str, str]:
-    """What clients were told of rejected messages, by source."""
+    """Return the rejection text of each rejected message, by source."""
     query = "SELECT source, text FROM refused WHERE source IN (SELECT value FROM json_each(?))"
     return dict(each(view.connection, query, json.dumps(sources)))

@@ -1,6 +1,6 @@
-"""What has been released about a trade: as its results tell it, final or provisional, and no more.
+"""A trade's state according to its released (final or provisional) results only.
 
-What this node alone has come to is nobody's yet: the other side's node has to come to the same.
+A result is not released until the counterparty's node has reached it too.
 """
 
 from dataclasses import dataclass, field
@@ -22,17 +22,16 @@ from node.inspection.view import View
 from node.outbound.explanations import explainable
 
 _WHOLE = (TradeStatus.MATCH_AGREED, TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
-"""Where a result tells of all funds there are, or of none because there are none any more."""
+"""Statuses whose result lists all of the trade's remaining funds."""
 
 
 @dataclass
 class Released:
-    """How a trade stands by what has been released of it.
+    """A trade's state, accumulated from the results that were released to clients.
 
-    last: the last result; None where nothing was told. standing: the last one that states how block and funds
-    compare. change: the change request that is pending or was just refused. finality: of the last result.
-    awaited: whether there is a later one that is not released. calculation: the last that was told. funds: by
-    account, as the last result that names it has it, with why it differs.
+    last: the last result, if any. standing: the last one that compares block and funds. change: the pending
+    or just rejected change request. finality: of the last result. awaited: a later result is not yet
+    released. calculation: the last one reported. funds: each account's latest state, with explanations.
     """
 
     last: Result | None = None
@@ -45,7 +44,7 @@ class Released:
     funds: dict[str, tuple[FundState, ...]] = field(default_factory=dict)
 
     def add(self, result: Result, finality: str) -> None:
-        """Take the next result."""
+        """Apply the trade's next released result."""
         self.last, self.finality = result, finality
         self.calculation = result.calculation or self.calculation
         if not is_reply_only(result):
@@ -67,7 +66,7 @@ class Released:
             self.funds[key] = tuple(_explained(fund, result) for fund in named)
 
     def keep(self, known: Trade | None) -> None:
-        """Leave out funds that the contract does not know any more, such as those of a replaced message."""
+        """Drop funds that are no longer in the matching state, such as those of a replaced message."""
         if known is not None and not self.awaited:
             accounts = {key.partition("/")[0] for key in known.funds}
             self.funds = {key: funds for key, funds in self.funds.items() if key in accounts}
@@ -79,7 +78,7 @@ class Released:
 
     @property
     def block_differences(self) -> tuple[Difference, ...]:
-        """Those of the block."""
+        """The block-level differences between the two sides."""
         return self.block.differences
 
 
@@ -93,7 +92,7 @@ def _explained(fund: FundState, result: Result) -> FundState:
 
 
 def released(view: View, trade: str) -> Released:
-    """What has been released about a trade."""
+    """Build a trade's state from its released results."""
     found, history = Released(), read_history(view.connection, trade)
     for result, finality in history:
         found.awaited = finality not in RELEASED

@@ -1,7 +1,7 @@
-"""When something was put on the ledger, for people: by its author's clock, as far as the ledger bears it out.
+"""The display time of a ledger entry: its author's clock, as far as ledger time confirms it.
 
-While nobody publishes, ledger time stands (docs/why/ledger.md), and what comes first after that has the hour
-of what came last before. No deadline may go by one author's clock, but people are told when it was said.
+Ledger time stands still while nobody publishes (docs/why/ledger.md), so the next entry gets a stale time.
+Deadlines must not rely on one author's clock, but users want to see when a message was sent.
 """
 
 import sqlite3
@@ -19,14 +19,14 @@ _REACHED = "SELECT time FROM archive WHERE first > ? AND time > ? ORDER BY first
 
 
 class Hours:
-    """Tells it of positions. Those near each other mostly stand in one block, which is read once."""
+    """Look-up of the display times of ledger entries, which caches the last block read."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
         self._block = (0, 0, 0)
 
     def at(self, position: int) -> int:
-        """In microseconds since 1970; 0 where the position is not known."""
+        """Return the time of the entry at a position, in microseconds since 1970; 0 if unknown."""
         first, entries, time = self._block
         if not first <= position < first + entries:
             self._block = first, entries, time = self._read(position)
@@ -37,7 +37,7 @@ class Hours:
         if row is None:
             return 0, 0, 0
         first, entries, time, header = row
-        claimed = claimed_time(header) if header else time  # of an old day the block is kept elsewhere
+        claimed = claimed_time(header) if header else time  # archived days' blocks are elsewhere
         if claimed > time:
             later = self._connection.execute(_REACHED, (first, time)).fetchone()
             time = min(claimed, later[0]) if later is not None else claimed
@@ -45,5 +45,5 @@ class Hours:
 
 
 def said_at(connection: sqlite3.Connection, position: int) -> datetime:
-    """The hour of one position, in UTC."""
+    """Return the display time of the ledger entry at a position, in UTC."""
     return moment(Hours(connection).at(position))

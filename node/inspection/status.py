@@ -1,8 +1,4 @@
-"""How a node is, all at once: what `yakujo status` shows.
-
-with reading(settings) as view:
-    status_of(view) -> NodeStatus
-"""
+"""Collect a node's status for `yakujo status`."""
 
 import shutil
 import sqlite3
@@ -60,10 +56,10 @@ _NAMES_TOLD = 5
 
 
 class Queue(PrintedModel):
-    """The deliveries to one client.
+    """The state of one client's delivery queue.
 
-    oldest: when the one that waits longest was queued. held_back: what a backup keeps to itself while its
-    institution speaks through another SP. known: whether a client has this name today.
+    oldest: when the oldest waiting delivery was queued. held_back: deliveries that a backup node withholds
+    while the institution uses another SP. known: the client is still configured.
     """
 
     client: str
@@ -75,7 +71,7 @@ class Queue(PrintedModel):
 
     @property
     def remedy(self) -> CodedText:
-        """What to do where they wait for long."""
+        """Advice for the operator when deliveries have waited too long."""
         return CodedText("remedy_client_unreachable" if self.known else "remedy_client_removed")
 
 
@@ -91,7 +87,7 @@ class StatusFinding(PrintedModel):
 
 
 class Alarm(StatusFinding):
-    """What a person must look at, since `raised`."""
+    """An active alarm that needs an operator's attention, with the time it was raised."""
 
     about: str
     raised: datetime
@@ -106,23 +102,18 @@ class Disk(PrintedModel):
 
 
 class NodeStatus(PrintedModel):
-    """How a node is.
+    """A node's status, as `yakujo status` prints it.
 
-    sequence: of its last block; size: entries; root: of the tree over them, equal at nodes that are as far.
-    time: of the ledger, None before the first block.
-    agreed_size: up to which all members have signed the same; members: how each stands. passed_over: blocks
-    that do not count. results: of entries, by how far they hold. alarms: what is not over yet. disk: where
-    the store lies. expiring: delegations and keys that end soon. outbox: entries not yet on the ledger.
-    in_flight: whether a block is under way. arrivals: raw messages by state. refused_among_ordered: messages
-    that were refused in files whose others went on. files: large ones that are being read. silent_seconds:
-    since the last heartbeat. refused_logons, operated: since the node's start, the newest first. guard: of
-    the ledger's server, while the node runs. reading: of what the ledger had at its start, until it is read.
-    last_scrub: of the archive. processes: of the node, while it runs.
-    awaiting_trust_bank: trades that wait for its affirmation alone.
-    without_sender: messages of open trades of which it is not known any more which client has sent them.
-    state: in one word; waits: for which contract. votes: proposals on which this member has not voted, in
-    words, each with its id. findings: what a person should look at; empty when all is
-    well. coded_findings: the same with their codes.
+    sequence: of the last block. size: ledger entries. root: their Merkle root. time: ledger time, None before
+    the first block. agreed_size: the size up to which all members' checkpoints agree. passed_over: ignored
+    blocks. results: counts by finality. expiring: delegations and keys that expire soon. outbox: entries not
+    yet on the ledger. in_flight: a block is unconfirmed. arrivals: raw messages by state.
+    refused_among_ordered: rejected messages in otherwise accepted files. files: large files being read.
+    silent_seconds: since the last heartbeat. refused_logons, operated: since the start, newest first. guard:
+    the ledger server's watchdog. reading: catch-up progress. awaiting_trust_bank: trades that lack only its
+    affirmation. without_sender: messages of open trades whose sending client is no longer known. waits: the
+    matching version awaited. votes: proposals on which this member has yet to vote. findings: problems that
+    need attention; empty if all is well. coded_findings: the findings with their codes.
     """
 
     sp: str
@@ -167,9 +158,9 @@ class NodeStatus(PrintedModel):
 
 
 def status_of(view: View, wrong_files: Sequence[str] = (), *, is_brief: bool = False) -> NodeStatus:
-    """How the node is now. wrong_files: the mistakes in clients' files that it has not taken over.
+    """Collect the node's current status. wrong_files: errors in client files that it has not loaded.
 
-    is_brief: for who looks again and again: without what is counted by reading all the store.
+    is_brief: skip the counts that scan the whole store, for frequent polling.
     """
     connection, folder, register = view.connection, view.settings.data_folder, view.register
     pulse = read_pulse(folder) if (running := is_running(folder)) else None
@@ -222,7 +213,7 @@ _NOTHING_COUNTED: dict[str, Any] = {"results": {}, "arrivals": {}, "trades": {}}
 
 
 def _counted(view: View) -> dict[str, Any]:
-    """What reads all the store."""
+    """Return the counts that scan the whole store."""
     results = "SELECT finality, COUNT(*) FROM decided GROUP BY finality ORDER BY finality"
     return {
         "results": _by(view.connection, results),
@@ -254,7 +245,7 @@ def _expiring(view: View) -> tuple[Expiry, ...]:
 
 
 def _of_heartbeat(pulse: Heartbeat | None) -> dict[str, Any]:
-    """What the running node says of them and of itself; nothing where none runs."""
+    """Return the status fields that come from the heartbeat; empty ones without it."""
     told = {name: getattr(pulse, name, ()) for name in ("sessions", "refused_logons", "operated")}
     silent_seconds = round(time.time() - pulse.written, 1) if pulse else None
     own = {name: getattr(pulse, name, None) for name in ("pid", "guard", "reading")}
@@ -297,7 +288,7 @@ def _queues(connection: sqlite3.Connection) -> tuple[Queue, ...]:
 
 
 def _waiting_queues(connection: sqlite3.Connection) -> tuple[Queue, ...]:
-    """Those with something that waits, by an index on that alone."""
+    """Return only the non-empty queues, using a partial index."""
     return tuple(
         Queue(client=client, waiting=waiting, delivered=0, oldest=moment(oldest))
         for client, waiting, oldest in delivery_table.count_waiting_queues(connection)
@@ -319,7 +310,7 @@ def _pulse_findings(view: View, pulse: Heartbeat | None, *, running: bool) -> It
         yield CodedText("finding_not_running")
     elif pulse is not None and (silent := time.time() - pulse.written) > SILENT_SECONDS_MAX:
         free = shutil.disk_usage(settings.data_folder).free
-        if free < settings.disk.low_bytes:  # that is why
+        if free < settings.disk.low_bytes:  # the likely cause
             yield CodedText(
                 "finding_disk_full", folder=settings.data_folder, megabytes=round(free / 1_000_000)
             )
@@ -333,7 +324,7 @@ def _pulse_findings(view: View, pulse: Heartbeat | None, *, running: bool) -> It
 def _settings_findings(
     view: View, pulse: Heartbeat | None, wrong_files: Sequence[str], *, running: bool
 ) -> Iterator[CodedText]:
-    """What is wrong with them, and what the running node does not know of them or does not follow yet."""
+    """Yield findings for errors in the settings, and for changes not yet loaded."""
     yield from (CodedText("finding_wrong_file", reason=one) for one in wrong_files)
     if wrong_files:
         yield CodedText("finding_wrong_files_running" if running else "finding_wrong_files_stopped")
@@ -368,7 +359,7 @@ def _store_findings(view: View, queues: tuple[Queue, ...]) -> Iterator[CodedText
 
 
 def _waiting_findings(view: View, without_sender: int) -> Iterator[CodedText]:
-    """Trades of which a client has not sent all messages, once it has heard so, or is not known any more."""
+    """Yield findings for trades with overdue parts or an unknown sending client."""
     now, waiting = datetime.now(UTC), waiting_since(view.connection)
     for client in view.settings.clients:
         since = {key: moment(last) for (name, _, key), last in waiting if name == client.name}

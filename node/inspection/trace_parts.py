@@ -1,7 +1,4 @@
-"""What a trace is made of: plain data, as `yakujo trace --json` prints it; native bytes in text.
-
-excerpt(raw, words) -> the part of a message to show
-"""
+"""The data models of a trace, as `yakujo trace --json` prints them, with raw messages as text."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -17,12 +14,12 @@ from node.inspection.trades import TradeRow
 
 EXCERPT_CHARACTERS_MAX = 2_000
 EXCERPT_LINES_MAX = 40
-_PACKED = b"PK\x03\x04"  # as workbooks are
-CHARSETS = ("utf-8", "cp932")  # the first that reads the bytes; cp932 reads few that are not meant so
+_PACKED = b"PK\x03\x04"  # ZIP signature, as of workbooks
+CHARSETS = ("utf-8", "cp932")  # tried in order; cp932 rarely decodes other text
 
 
 class PassedOverField(PrintedModel):
-    """A field that did not matter, though its format objects to it, or that it has no room for. text: why."""
+    """A field that was ignored though invalid, or that a format cannot carry. text: the reason."""
 
     field: str
     value: str
@@ -30,9 +27,9 @@ class PassedOverField(PrintedModel):
 
 
 class Arrived(PrintedModel):
-    """A raw message. text: as a person reads it; whole: whether that is all of its bytes.
+    """A raw inbound message in a trace. text: a readable excerpt. whole: the excerpt is complete.
 
-    act: who has done what on the page, in words, where it came from there.
+    act: the user action that sent it, if it came from the web page.
     """
 
     id: int
@@ -49,9 +46,9 @@ class Arrived(PrintedModel):
 
 
 class LedgerPlace(PrintedModel):
-    """Where an entry stands. sequence: of its block; seq: the block's number among those of its SP.
+    """An entry's place on the ledger. sequence: of its block. seq: the block's number within its SP.
 
-    corrected: by what both sides have agreed that something else holds instead, in words.
+    corrected: descriptions of the corrections to it that both sides have agreed.
     """
 
     position: int
@@ -63,10 +60,10 @@ class LedgerPlace(PrintedModel):
 
 
 class Delivered(PrintedModel):
-    """An answer or a copy. delivered: when the client's transport took it; None while it waits.
+    """An outbound answer or copy in a trace. delivered: when the link took it; None while queued.
 
-    held_back: a backup keeps it to itself, because its institution speaks through another SP. lost: what the
-    client's format could not say.
+    held_back: a backup node withholds it, as the institution uses another SP. lost: fields that the client's
+    format could not carry.
     """
 
     id: str
@@ -83,10 +80,10 @@ class Delivered(PrintedModel):
 
 
 class Said(PrintedModel):
-    """One submission: from its raw bytes to the contract's word on it, and what was written because of it.
+    """One submission in a trace: its raw messages, ledger entry, matching outcome and deliveries.
 
-    arrivals: none where it came in at another SP. canonical, place, entry: None where it did not reach the
-    ledger. fault: why nodes passed over it. entry: the contract's receipt or rejection.
+    arrivals: empty if it came in at another SP. canonical, place, entry: None if it did not reach the ledger.
+    fault: why nodes ignored it. entry: the matching's receipt or rejection.
     """
 
     source: str
@@ -100,10 +97,10 @@ class Said(PrintedModel):
 
 
 class SettlingFund(PrintedModel):
-    """How a fund's part of a trade settles for an institution that this node acts for.
+    """The settlement status of one fund's allocation, for an institution that this node serves.
 
-    state: of its last instruction. standing: the same in fewer words. said: the custodian's last status.
-    why: in words. differences: the fields in which the custodian's confirmations differ from it.
+    state: of its last instruction. standing: a coarser state. said: the custodian's last status. why: the
+    reasons. differences: the fields in which the custodian's confirmations differ from the instruction.
     """
 
     institution: str
@@ -123,13 +120,12 @@ class SettlingFund(PrintedModel):
 
 
 class Trace(PrintedModel):
-    """All there is about what was asked for, each part in order of time.
+    """The full history of a reference, trade or message, each part in chronological order.
 
-    waits: for which contract this node waits, so that what came since is not decided yet. partners: by trade
-    without a counterpart, the one that was probably meant. people: what they have done and said on the page.
-    settling: the instructions of agreed trades.
-    utis: by trade with both sides, the unique trade identifier of each fund, by account.
-    set_aside: the work about it that an error has set aside, in words.
+    asked: the query. waits: the matching version that this node lacks, so that later submissions are
+    undecided. partners: the probable counterpart of each unmatched trade. people: user actions and notes.
+    settling: the instructions of agreed trades. utis: each fund's unique trade identifier, by paired trade
+    and account. set_aside: descriptions of related work that has failed.
     """
 
     asked: str
@@ -145,15 +141,15 @@ class Trace(PrintedModel):
 
 
 def readable(raw: bytes) -> str:
-    """All of `raw` as text without anything that could move a terminal's cursor; SOH is shown as a bar."""
+    """Decode bytes as text that is safe for a terminal: controls are escaped, and SOH is a bar."""
     text = _decoded(raw).removeprefix("\ufeff").replace("\r\n", "\n").replace("\x01", "|")
     return "".join(c if c.isprintable() or c == "\n" else f"\\x{ord(c):02x}" for c in text)
 
 
 def excerpt(raw: bytes, words: Sequence[str] = ()) -> tuple[str, bool]:
-    """The part of `raw` to show, and whether that is all of it.
+    """Return a printable excerpt of a raw message, and whether it is complete.
 
-    words: what is looked for; of a file of many lines those that hold one of them are shown, below the first.
+    Of a long file, show the first line and the lines that contain one of `words`.
     """
     if raw.startswith(_PACKED):
         return f"({len(raw):,} bytes, packed)", False

@@ -29,7 +29,7 @@ OPEN = (
     TradeStatus.DISQUALIFIED,
     TradeStatus.CHANGE_REQUESTED,
 )
-"""The statuses in which somebody has yet to act. Of an unknown trade nobody can say so."""
+"""The statuses in which a party has yet to act. UNKNOWN is not among them."""
 
 _DECIDED = (
     "SELECT position, finality, contract FROM decided WHERE position IN (SELECT value FROM json_each(?))"

@@ -1,9 +1,7 @@
-"""One trade's whole way: what arrived, what it said, where it stands on the ledger, what was answered.
+"""Trace a trade: its inbound messages, submissions, ledger entries and answers.
 
-    trace(view, "B20261120-1")
-
-A trace is asked for by a client's reference, a trade's id, the digest of raw bytes, a delivery's id, "raw:12"
-(an arrival) or "position:34" (an entry). What never reached the ledger is found by the text in it.
+The query is a client's reference, a trade id, the digest of raw bytes, a delivery id, "raw:12" (an arrival)
+or "position:34" (an entry). Messages that never reached the ledger are found by text search.
 """
 
 import re
@@ -43,15 +41,15 @@ from node.store.store import each
 FOUND_BY_TEXT_MAX = 20
 _DIGEST = re.compile(r"[0-9a-f]{64}")
 _IN_WORDS = re.compile(rb"[0-9A-Za-z_-]")  # what references are made of; behind a slash is a part's number
-NUMBER = re.compile(r"[0-9]{1,16}")  # of an entry or an arrival, no larger than a store has room for
+NUMBER = re.compile(r"[0-9]{1,16}")  # an entry or arrival number that fits an SQLite integer
 
 
 class NotFoundError(YakujoError):
-    """Nothing in the store is called so."""
+    """Raised when nothing in the store has the reference or id to trace."""
 
 
 def trace(view: View, asked: str) -> Trace:
-    """The whole way of what `asked` names. Raises NotFoundError where nothing does."""
+    """Build the trace of a reference or id. Raises NotFoundError if nothing matches."""
     asked = as_text(asked)
     if not asked.strip():
         raise NotFoundError("give a reference, or the id of a trade or a delivery")
@@ -114,7 +112,7 @@ def _set_aside(
 
 
 def _settling(view: View, trade: str) -> Iterator[SettlingFund]:
-    """What the custodians of both sides were told, where this node acts for them."""
+    """Yield the settlement status of a trade's funds, for the sides that this node serves."""
     for lei in sorted(view.register.served_by(view.settings.sp)):
         for one in settling(view.connection, lei, trade):
             yield SettlingFund(
@@ -136,7 +134,7 @@ def _settling(view: View, trade: str) -> Iterator[SettlingFund]:
 
 
 def _utis(view: View, results: Iterable[Result]) -> dict[str, dict[str, str]]:
-    """What all parties call the funds' trades, by trade and account."""
+    """Return each fund's unique trade identifier, by trade and account."""
     found: dict[str, dict[str, str]] = {}
     for result in results:
         for fund in result.funds:
@@ -154,13 +152,13 @@ def _with_halves(view: View, names: Iterable[str]) -> list[str]:
 
 
 def said_about(view: View, trade: str, words: tuple[str, ...] = ()) -> list[Said]:
-    """All that both sides have said about one trade, in order. words: to be seen in what is shown of it."""
+    """List both sides' messages about a trade, in order. words: select the lines of excerpts."""
     sources = dict.fromkeys(_sources_of(view, trade))
     return sorted((said for source in sources for said in _messages(view, source, words)), key=_when)
 
 
 def _names(text: bytes, word: bytes) -> bool:
-    """Whether a word stands in a text by itself: A-3 is not in A-351."""
+    """Return whether a text contains a whole word: A-3 is not in A-351."""
     at = text.find(word)
     while at >= 0:
         around = text[max(at - 1, 0) : at] + text[at + len(word) : at + len(word) + 1]
@@ -175,14 +173,14 @@ def _not_yet(waits: ContractWait) -> str:
 
 
 def _not_read_yet(view: View) -> str:
-    """Which large files may hold what was asked for."""
+    """Name the files still being read, which may hold the message."""
     files = files_being_read(view.connection)
     told = ", ".join(f"{file.name} ({file.stored:,} of {file.rows:,} rows)" for file in files)
     return f". It may be in a file that is still being read: {told}" if told else ""
 
 
 def as_text(typed: str) -> str:
-    """What was typed, as a store can be asked for it: bytes that are not UTF-8 are written out."""
+    """Escape the non-UTF-8 bytes in user input, so that it can be passed to SQLite."""
     return typed.encode(errors="backslashreplace").decode()
 
 
@@ -210,7 +208,7 @@ def _of_raw(view: View, raw: int) -> list[str]:
 
 
 def _sources_of(view: View, trade: str) -> Iterator[str]:
-    """Everything that was said about a trade, by what was told of it and by the state."""
+    """Yield the sources of all messages about a trade, from its results and the state."""
     for result in _results(view, trade):
         yield from (s.raw for s in (*result.block.sources, *(s for f in result.funds for s in f.sources)))
     memory = view.record(trade_key(trade), Trade)
@@ -224,7 +222,7 @@ def _sources_of(view: View, trade: str) -> Iterator[str]:
 
 
 def _on_its_way(view: View, asked: str) -> Iterator[str]:
-    """What waits for its place on the ledger and holds the text `asked`."""
+    """Yield the sources of outbox submissions that contain the text `asked`."""
     query = (
         "SELECT json_extract(CAST(body AS TEXT), '$.source') FROM outbox"
         " WHERE kind = 'submission' AND names(body, ?) ORDER BY id DESC LIMIT ?"
@@ -233,7 +231,7 @@ def _on_its_way(view: View, asked: str) -> Iterator[str]:
 
 
 def _never_ordered(view: View, asked: str) -> Iterator[str]:
-    """What did not reach the ledger and holds the text `asked`: refused, or waiting for its other parts."""
+    """Yield the sources of rejected, held or unread messages that contain the text `asked`."""
     yield from delivery_table.refused_naming(view.connection, asked.encode(), FOUND_BY_TEXT_MAX)
     for states in ("state IN ('answered', 'held')", "state = 'stored'"):  # as the indexes have it
         query = f"SELECT id FROM raw WHERE {states} AND names(bytes, ?) ORDER BY id DESC LIMIT ?"  # noqa: S608 - constants
@@ -246,7 +244,7 @@ def _never_ordered(view: View, asked: str) -> Iterator[str]:
 
 
 def _messages(view: View, source: str, words: tuple[str, ...]) -> Iterator[Said]:
-    """What has this source: once per entry, as the same bytes may have been sent through several SPs."""
+    """Yield a source's submission once per entry: it may have been sent through several SPs."""
     arrivals, deliveries = _arrivals(view, source, words), _deliveries(view, source, words)
     rows = said_table.rows_of(view.connection, source)
     for number, (position, sender, _, fault, submission, *_) in enumerate(rows):
@@ -265,7 +263,7 @@ def _messages(view: View, source: str, words: tuple[str, ...]) -> Iterator[Said]
 
 
 def _unopened(view: View, source: str, words: tuple[str, ...]) -> tuple[Arrived, ...]:
-    """What was refused before anybody could say what it is, or has not been read yet: known by its digest."""
+    """Find by digest the raw messages that are unread, or were rejected before parsing."""
     query = f"{_ARRIVAL} WHERE state <> 'ordered' AND digest = ? ORDER BY id"
     return tuple(_arrived(row, words) for row in each(view.connection, query, source))
 
@@ -273,7 +271,7 @@ def _unopened(view: View, source: str, words: tuple[str, ...]) -> tuple[Arrived,
 def _unordered(
     view: View, source: str, arrivals: tuple[Arrived, ...], deliveries: tuple[Delivered, ...]
 ) -> Iterator[Said]:
-    """What did not reach the ledger."""
+    """Yield the trace of a message that did not reach the ledger."""
     for first in arrivals[:1]:
         lei = next((c.institution for c in view.settings.clients if c.name == first.client), None)
         yield Said(
@@ -321,7 +319,7 @@ def _arrived(row: Any, words: tuple[str, ...]) -> Arrived:
 
 
 def _place(view: View, position: int) -> LedgerPlace:
-    """The block that holds an entry, searched by halves: blocks are large, their first positions rise."""
+    """Binary-search for the block that holds an entry, to avoid reading large blocks."""
     last = view.connection.execute("SELECT MAX(sequence) FROM archive").fetchone()[0] or 0
 
     def first(sequence: int) -> int:
@@ -375,14 +373,14 @@ def _column(view: View, query: str, *values: object) -> list[Any]:
 
 
 def _when(said: Said) -> tuple[bool, float]:
-    """By position; behind them, by arrival, what has none."""
+    """Sort by ledger position, then messages without one by arrival time."""
     if said.place is not None:
         return False, said.place.position
     return True, said.arrivals[0].received.timestamp()
 
 
 def whole_bytes(view: View, found: Trace) -> Iterator[tuple[str, bytes]]:
-    """All raw messages and deliveries of a trace, each with a name for a file."""
+    """Yield a file name and the full bytes of each raw message and delivery in a trace."""
     arrivals = {arrival.id: arrival for said in found.messages for arrival in said.arrivals}
     for arrival in arrivals.values():
         [raw] = _column(view, "SELECT bytes FROM raw WHERE id = ?", arrival.id)

@@ -43,8 +43,8 @@ from node.store.store import each
 
 UNMATCHED_BLOCK = BlockState(status=Status.UNMATCHED)
 
-# A trade is called by the half that spoke first, and stands at the position of its first word. One whose
-# sides took back all they said is gone from the state: it is known from its last result, and stands there.
+# A trade has the id and position of its earlier half. A fully cancelled trade is no longer in the state; it
+# is found by its last result, and has that position.
 _TRADES = """
     SELECT substr(half.key, 6) AS id,
            json_extract(half.value, '$.opened') AS opened,
@@ -67,11 +67,11 @@ _TRADES = """
 
 
 class TradeRow(PrintedModel):
-    """A trade in a list.
+    """A trade as `yakujo trades` lists it.
 
-    broker, investor: names. quantity, price: of the side that spoke first. differing: the fields in which the
-    sides part. references: of each side's messages. opened: the ledger position of the first message;
-    changed: of the last result, if any. waiting: whose word is missing though both sides agree, and by when.
+    broker, investor: names. quantity, price: of the side that sent first. differing: the mismatched fields.
+    opened, changed: the ledger positions of the first message and the last result, if any. waiting: whose
+    affirmation is missing though both sides agree, and its deadline.
     """
 
     trade: str
@@ -100,9 +100,9 @@ class TradeRow(PrintedModel):
 def list_trades(
     view: View, statuses: Collection[TradeStatus] = (), reference: str | None = None, limit: int = 50
 ) -> list[TradeRow]:
-    """Trades, the latest first. statuses: those with one of these; all where none is given.
+    """List trades with any of `statuses` (all if empty), the latest first.
 
-    reference: of a message of either side, or the trade's own id.
+    reference: only trades with this id or message reference.
     """
     wanted = set(statuses or TradeStatus)
     if reference is not None:
@@ -123,7 +123,7 @@ def count_trades(connection: sqlite3.Connection) -> dict[str, int]:
 
 
 def trades_awaiting(connection: sqlite3.Connection, whom: Awaited) -> int:
-    """How many trades both sides agree on that wait for somebody else's word."""
+    """Count the trades on which both sides agree, but which wait for the third party `whom`."""
     query = f"""
         SELECT COUNT(*) FROM ({_TRADES}) AS trade WHERE status = 'PEND' AND ? = (
             SELECT json_extract(outcome, '$.waiting.of') FROM outcome
@@ -134,9 +134,9 @@ def trades_awaiting(connection: sqlite3.Connection, whom: Awaited) -> int:
 
 
 def trades_of(view: View, reference: str, of: str = "") -> list[str]:
-    """The ids of the trades that a reference, its short form, its alias or an id belongs to; latest first.
+    """Return the ids of the trades with a reference, short reference, alias or id, the latest first.
 
-    of: an institution whose messages alone count: how long it takes tells nothing of others.
+    of: search only this institution's messages, so that the timing reveals nothing about others.
     """
     if view.record(half_key(reference), Half) is not None:
         return [trade_of_half(view, reference)]
@@ -175,7 +175,7 @@ def _trades_where(view: View, where: str, *values: object) -> list[str]:
 
 
 def message_record(view: View, between: str, role: Role, kind: Kind, reference: str) -> MessageRecord | None:
-    """What the contract knows of a message of one side; None where it knows nothing."""
+    """Return the matching state's record of one side's message, or None."""
     return message_of(lambda key: view.record(key, Messages), between, role, kind, reference)
 
 
@@ -186,7 +186,7 @@ def _said_by(view: View, sender: str, counterparty: str, kind: Kind, reference: 
 
 
 def trade_of_half(view: View, name: str) -> str:
-    """The id of the trade that a half is part of: that of its earlier half."""
+    """Return the trade id for one side's half of a trade: the id of the earlier half."""
     opening = opening_of(view, name)
     return opening[1] if opening is not None else name
 
@@ -205,7 +205,7 @@ def sides_of(view: View, name: str) -> tuple[str, str] | None:
 
 
 def opening_of(view: View, name: str) -> tuple[int, str] | None:
-    """Where the trade begins that a half is part of, and its id; None where there is no such half."""
+    """Return the first ledger position and id of the trade that a half belongs to, or None."""
     half = _opened(view, name)
     if half is None:
         return None
@@ -234,7 +234,7 @@ def trade_row(view: View, name: str) -> TradeRow | None:
 def row_of(
     view: View, trade: StoredTrade, block: BlockState, last: Result | None, standing: Result | None
 ) -> TradeRow:
-    """Return a trade's row in a list. last: its last result. standing: the result by which it stands."""
+    """Build a trade's list row. last: its last result. standing: the last that compares the sides."""
     summary = trade.summary
     if not trade.halves and last is not None:
         block, standing = BlockState(status=last.block.status), None
@@ -269,21 +269,21 @@ def row_of(
 
 
 def corrected_by(view: View, trade: str) -> tuple[str, ...]:
-    """Own earlier messages, still open, that a trade without a counterpart probably corrects."""
+    """Return the same side's earlier open messages that an unmatched trade probably corrects."""
     half = view.record(half_key(trade), Half)
     return corrected(Working(view.state), half) if half is not None else ()
 
 
 def agreed_with(view: View, trade: str) -> tuple[str, ...]:
-    """Own earlier messages, agreed, that a trade without a counterpart says again about the same order."""
+    """Return the same side's agreed messages that an unmatched trade repeats for the same order."""
     half = view.record(half_key(trade), Half)
     return agreed_before(Working(view.state), half) if half is not None else ()
 
 
 def partner_of(view: View, trade: str, alone: Alone | None = None) -> Partner | None:
-    """The trade of the other side that was probably meant, where this one stands alone.
+    """Return the counterparty's trade that an unmatched trade was probably meant to match, or None.
 
-    alone: kept by whoever asks about several at one moment.
+    alone: a cache to share between calls on one snapshot.
     """
     alone = alone or Alone(Working(view.state))
     half = alone.working.get(half_key(trade), Half)
@@ -291,7 +291,7 @@ def partner_of(view: View, trade: str, alone: Alone | None = None) -> Partner | 
 
 
 def differing(status: TradeStatus, block: BlockState, standing: Result | None) -> tuple[str, ...]:
-    """The fields in which the two sides part: of the block, then of the funds that the result names."""
+    """Return the names of the mismatched fields: the block's, then those of the result's funds."""
     funds = standing.funds if standing is not None and standing.status is status else ()
     named = [d.field for d in block.differences]
     named += [f"fund {fund.account.code}: {d.field}" for fund in funds for d in fund.differences]

@@ -1,10 +1,4 @@
-"""A node's store, opened for questions: beside the running node, which it does not disturb, or without one.
-
-    with reading(settings) as view:
-        view.register, view.record(key, Trade), view.connection
-
-Everything that is asked of one view is as of one moment.
-"""
+"""Open a read-only snapshot of a node's store, whether or not the node is running."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -29,7 +23,7 @@ Record = TypeVar("Record", bound=Canonical)
 
 @dataclass(frozen=True)
 class View:
-    """A node's store, open for reading. network: as it was founded."""
+    """A read-only snapshot of a node's store. network: the network as founded."""
 
     settings: NodeSettings
     network: Network
@@ -37,16 +31,16 @@ class View:
 
     @cached_property
     def register(self) -> Register:
-        """The network as it is now, by the acts in the store."""
+        """The current network state, built from the stored governance acts."""
         return stored_register(self.connection, self.network)
 
     def record(self, key: str, kind: type[Record]) -> Record | None:
-        """A record of the contracts' state."""
+        """Return the matching-state record with this key, parsed as `kind`, or None."""
         row = self.connection.execute("SELECT value FROM state WHERE key = ?", (key,)).fetchone()
         return kind.model_validate_json(row[0]) if row else None
 
     def state(self, key: str) -> Canonical | None:
-        """A record of any kind, as contracts see it."""
+        """Return the matching-state record with this key, parsed as its stored class, or None."""
         row = self.connection.execute("SELECT class, value FROM state WHERE key = ?", (key,)).fetchone()
         return RECORDS[row[0]].model_validate_json(row[1]) if row else None
 
@@ -55,13 +49,13 @@ class View:
         report_error(self.settings.data_folder, subject, consequence, error)
 
     def name_of(self, lei: str | None) -> str:
-        """What an institution is called."""
+        """Return an institution's name, or its LEI if it is unknown."""
         institution = self.register.now.by_lei.get(lei or "")
         return institution.name if institution else (lei or "")
 
 
 def network_now(settings: NodeSettings) -> Network:
-    """The network as the node's store has it; as it was founded, where there is no store yet."""
+    """Load the current network from the node's store, or the founding file if there is no store."""
     if not (settings.data_folder / STORE_FILE).exists():
         return load_network(settings.network_file)
     with reading(settings) as view:
@@ -70,14 +64,14 @@ def network_now(settings: NodeSettings) -> Network:
 
 @contextmanager
 def reading(settings: NodeSettings) -> Iterator[View]:
-    """The store of a node, as of now.
+    """Open a read-only snapshot of a node's store.
 
-    Raises StoreError where it has none yet, or where a question needs the file of an old day that cannot be
-    read, and NetworkError.
+    Raises NetworkError, or StoreError if there is no store yet or a query needs an archived day whose file
+    cannot be read.
     """
     network = load_network(settings.network_file)
     with closing(read_store(settings.data_folder / STORE_FILE)) as connection:
-        connection.execute("BEGIN")  # one moment for all questions
+        connection.execute("BEGIN")  # one snapshot for all queries
         try:
             yield View(settings, network, connection)
         except sqlite3.OperationalError as error:

@@ -1,4 +1,4 @@
-"""What is wrong with clients' files that no node has taken over: a running node goes on without them."""
+"""Find errors in client configuration files, which a running node ignores until they are fixed."""
 
 from collections.abc import Sequence
 
@@ -10,9 +10,9 @@ from node.setup.data_folder import is_running
 
 
 def wrong_files(view: View, unreadable: Sequence[str]) -> tuple[str, ...]:
-    """All mistakes, as `yakujo reload` and `yakujo check` word them. unreadable: those seen before.
+    """List the errors in client files, worded as by `yakujo reload` and `yakujo check`.
 
-    What a running node has read as it is was right.
+    unreadable: errors found earlier. Files that a running node has loaded unchanged are not checked again.
     """
     settings, found = view.settings, list(unreadable)
     node = known_settings(settings.data_folder) if is_running(settings.data_folder) else None

@@ -1,10 +1,10 @@
-"""Judges: processes that apply what two institutions say, each for its share of the relationships.
+"""Match workers: processes that match ledger entries, each for a share of the broker-investor pairs.
 
-recording   a connection whose reader sees what it has written, and whose writes are kept for the writer
-lot         what travels: entries there, rows back
-judge       opens, validates, matches and writes answers, as the writer does where it is alone
-judges      hands each relationship to its judge, and gathers what they have come to
+recording   a connection that sees its own writes and records them for the store's writer
+lot         the messages between writer and worker: entries out, rows back
+judge       one worker: decrypts, validates, matches and writes answers, as the writer would
+judges      the pool: routes each relationship to its worker and merges the rows
 
-The writer stores the rows of all judges in the order of the ledger, in the transaction that archives the
-block. What is no everyday matter is left to the writer, which then applies the whole batch itself.
+The writer stores all workers' rows in ledger order, in the transaction that archives the block. If a batch
+holds anything unusual, the writer applies the whole batch itself.
 """

@@ -1,4 +1,4 @@
-"""A judge: does with sealed entries what the writer does, on a connection that only records.
+"""A worker process that applies encrypted entries as the writer would, on a recording connection.
 
 python -m node.judges.judge
 """
@@ -36,7 +36,7 @@ log = structlog.get_logger(__name__)
 
 
 class Judge:
-    """Decides lots, one after the other. Used by one thread."""
+    """Matches batches of ledger entries in a worker process, one at a time. Single-threaded."""
 
     def __init__(self, setup: JudgeSetup) -> None:
         network = Network.model_validate_json(setup.network)
@@ -65,7 +65,7 @@ class Judge:
         self._before: tuple[int, Sequence[Statement]] = (0, ())  # what the last lot wrote: see `begun`
 
     def judge(self, lot: Lot) -> Rows | None:
-        """What the store is to keep; None where the writer is to decide all of it."""
+        """Match a batch and return the rows to store; None if the writer must apply it itself."""
         if not lot.entries:
             self._records.forget()
             self._secrets.clear()
@@ -89,7 +89,7 @@ class Judge:
             return Rows(rows, written[before:])
 
     def close(self) -> None:
-        """Let go of the store."""
+        """Close the connection to the store."""
         self._connection.close()
 
     def _learn(self, lot: Lot) -> None:
@@ -178,7 +178,7 @@ class _NoSecrets:
 
 
 def setup_of(settings: NodeSettings, network: Network, keys: NodeKeys) -> JudgeSetup:
-    """What a judge of a node is given once."""
+    """Build the start-up parameters of a node's match workers."""
     return JudgeSetup(
         sp=settings.sp,
         store=settings.data_folder.absolute() / STORE_FILE,

@@ -1,4 +1,4 @@
-"""All judges of a node: each relationship has one of them, which keeps ready what it knows of its trades."""
+"""The pool of match workers. Each relationship stays with one worker, which caches its trades."""
 
 import asyncio
 from collections import defaultdict
@@ -14,7 +14,7 @@ from node.sealing.sealing import DaySecret
 
 
 class Judges:
-    """Has entries decided. Used in the event loop alone."""
+    """Distributes ledger entries to the match workers by relationship. Event loop only."""
 
     def __init__(self, judges: Sequence[Worker], register: Register, deliveries: Deliveries) -> None:
         self._seats = [_Seat(judge, register, deliveries) for judge in judges]
@@ -23,10 +23,9 @@ class Judges:
     async def judge(
         self, entries: Sequence[tuple[SealedAt, DaySecret]], upto: int, *, is_stored: bool = True
     ) -> Rows | None:
-        """What the store is to keep of these; None where the writer is to decide all of them.
+        """Match entries in the workers and return the rows to store; None if the writer must do it.
 
-        upto: the sequence of the last ledger block that they stand in. is_stored: whether all is stored that
-        judges have decided before.
+        upto: the sequence of their last ledger block. is_stored: whether all earlier worker output is stored.
         """
         shares = defaultdict[int, list[tuple[SealedAt, DaySecret]]](list)
         for one, secret in entries:
@@ -45,7 +44,7 @@ class Judges:
         return Rows(of_entries, [row for one in told for row in one.state])
 
     async def forget(self) -> None:
-        """Have all judges forget what they hold ready: see Lot."""
+        """Make all workers drop their cached secrets and trades."""
         await asyncio.gather(*(seat.forget() for seat in self._seats))
 
 

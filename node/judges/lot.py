@@ -1,4 +1,4 @@
-"""What travels between writer and judge: sealed entries with what opens them, and rows for the store."""
+"""Messages between the store's writer and a match worker: encrypted entries out, rows back."""
 
 import datetime
 import sqlite3
@@ -16,9 +16,9 @@ from node.sealing.sealing import DaySecret
 
 
 class JudgeSetup(NamedTuple):
-    """What a judge is given once. network: the network file, as JSON. institutions: whose keys the node has.
+    """Start-up parameters of a match worker.
 
-    first_day: see Deliveries.begin.
+    network: the network file as JSON. institutions: whose keys the node has. first_day: see Deliveries.begin.
     """
 
     sp: str
@@ -30,7 +30,7 @@ class JudgeSetup(NamedTuple):
 
 
 class SealedAt(NamedTuple):
-    """A sealed entry in its place. time: of the ledger, in microseconds."""
+    """An encrypted ledger entry with its position, provider and ledger time in microseconds."""
 
     position: int
     sp: str
@@ -39,7 +39,7 @@ class SealedAt(NamedTuple):
 
 
 class Secret(NamedTuple):
-    """What a day secret is made of."""
+    """The fields of a day secret, in a form that can be sent to a match worker."""
 
     network: bytes
     broker: str
@@ -51,12 +51,10 @@ class Secret(NamedTuple):
 
 
 class Lot(NamedTuple):
-    """What a judge is to decide, in the order of the ledger, with what it has not been told before.
+    """Entries for a match worker, in ledger order, with the secrets, rules and settings that it lacks.
 
-    upto: the sequence of the last ledger block that they stand in.
-
-    One without entries has it forget the secrets, and what it holds ready of the trades: the writer has
-    decided something itself, or has not stored what judges came to, or a day is destroyed.
+    upto: the sequence of their last ledger block. An empty batch clears the worker's cached secrets and
+    trades: the writer has matched something itself or discarded worker output, or a day was destroyed.
     """
 
     entries: Sequence[SealedAt]
@@ -67,14 +65,14 @@ class Lot(NamedTuple):
 
 
 class Rows(NamedTuple):
-    """What a judge has come to. of_entries: by position. state: of the contracts, after all of them."""
+    """SQL writes from a match worker. of_entries: by position. state: the final matching state."""
 
     of_entries: Mapping[int, Sequence[Statement]]
     state: Sequence[Statement]
 
 
 def parts_of(secret: DaySecret) -> Secret:
-    """A day secret as it travels."""
+    """Convert a day secret to the form that is sent to a match worker."""
     sides = secret.network, secret.broker, secret.investor
     return Secret(*sides, secret.day, secret.value, secret.previous, secret.acts)
 
@@ -84,6 +82,6 @@ FORGET: Final = Lot((), 0, (), {}, None)
 
 
 def store_rows(connection: sqlite3.Connection, rows: Sequence[Statement]) -> None:
-    """Write what a judge has written on its own connection, table by table: each has its rows in order."""
+    """Execute a match worker's recorded statements, table by table, keeping each table's order."""
     for query, same in groupby(sorted(rows, key=lambda row: table_of(row[0])), key=itemgetter(0)):
         connection.executemany(query, [values for _, values in same])

@@ -1,12 +1,9 @@
-"""A connection for a judge: it reads the store, and what it writes is kept for the writer of the store.
+"""A match worker's SQLite connection, which reads the store and records writes for the store's writer.
 
-    connection = recording(path)
-    with connection.begun() as written: ...      written: the statements, in order
-
-What is written is seen by what reads after it, as in a transaction of the store, and is gone at the end. What
-was written before that, and the writer is still to store, is seen too. So the parts of the node that apply an
-entry need not know where they run. But what a query is ordered by must be among what it asks for: else SQLite
-reads the whole table.
+Inside `with connection.begun() as written:`, reads see earlier writes, as in a transaction, and also the
+previous batch's writes that the writer has yet to store. All are rolled back at the end. So code that applies
+an entry need not know where it runs. A query must select the columns that it orders by, or SQLite reads the
+whole table.
 """
 
 import re
@@ -46,7 +43,7 @@ _OF_POSITION: Final = re.compile(
 
 
 class LeftToWriterError(Exception):
-    """A judge has come upon what the writer alone can do."""
+    """A match worker met something that only the store's writer can do."""
 
 
 class _Waiting:
@@ -70,7 +67,7 @@ class _Waiting:
 
 
 class Recording(sqlite3.Connection):
-    """See above. Used by one thread."""
+    """A connection that reads the store and records its writes instead of committing. Single-threaded."""
 
     def __init__(self, *arguments: Any, **named: Any) -> None:
         super().__init__(*arguments, **named)
@@ -81,9 +78,9 @@ class Recording(sqlite3.Connection):
 
     @contextmanager
     def begun(self, upto: int = 0, before: Sequence[Statement] = ()) -> Iterator[list[Statement]]:
-        """Read the store as it is now, until the end of the block.
+        """Read a snapshot of the store, and yield the list in which writes are recorded.
 
-        before: what was written last, which the store has once it has reached the sequence `upto`.
+        before: the previous batch's writes, overlaid until the store has reached the sequence `upto`.
         """
         self._written = []
         self._waiting.clear()
@@ -168,7 +165,7 @@ class _Query(NamedTuple):
 
 @cache
 def table_of(query: str) -> str:
-    """The table that a kept query writes to. It reads no other, so tables can be written in any order."""
+    """Return the table that a recorded statement writes. It reads no other, so table order is free."""
     found = _WRITES.match(query)
     assert found is not None, "only what writes is kept"
     return found[2]
@@ -199,7 +196,7 @@ def _writing(verb: str, table: str, rest: str) -> _Query:
 
 
 def recording(store: Path) -> Recording:
-    """A connection to a store that a node has open. Raises sqlite3.Error."""
+    """Open a recording connection to the store of a running node. Raises sqlite3.Error."""
     connection = sqlite3.connect(
         ":memory:", timeout=BUSY_SECONDS, isolation_level=None, factory=Recording, uri=True
     )

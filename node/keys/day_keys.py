@@ -1,17 +1,9 @@
-"""One encryption key per day from one seed, in a tree that lets any single day be destroyed for good.
+"""One encryption key per day, derived from a seed tree in which any single day can be destroyed.
 
-    new_day_tree() -> DayTree        tree.key(day) -> EncryptionKey
-    tree.destroyed(day) -> DayTree   tree.to_bytes() / DayTree.from_bytes(raw)
-
-The tree of Goldreich, Goldwasser and Micali ("How to construct random functions", 1986): the seeds below a
-seed are HMAC-SHA256(seed, label | 0) and (seed, label | 1), 16 levels down to one leaf for each day since
-1970-01-01, the last being 2149-06-06. Whoever holds a seed has all days below it and can go no step upward.
-To destroy a day, the seed above it is replaced by the seeds of the siblings along the way down: they give
-every other day as before, and nothing that is left gives that one.
-
-    DayKeyError
-    ├── DayDestroyedError
-    └── DayOutOfRangeError
+The tree is that of Goldreich, Goldwasser and Micali ("How to construct random functions", 1986). A seed's
+children are HMAC-SHA256(seed, label | 0) and (seed, label | 1), 16 levels down to one leaf per day from
+1970-01-01 to 2149-06-06. A seed yields all days below it and nothing above it. Destroying a day replaces the
+seed above it with the siblings along the path down, which yield every other day as before.
 """
 
 import datetime
@@ -36,24 +28,24 @@ _KEYS_KEPT = 8
 
 
 class DayKeyError(Exception):
-    """There is no key for this day."""
+    """There is no encryption key for the requested day."""
 
 
 class DayDestroyedError(DayKeyError):
-    """The key of this day was destroyed: what was sealed to it alone cannot be read by anyone any more."""
+    """A day's key was destroyed, so data encrypted only to that key can no longer be read."""
 
 
 class DayOutOfRangeError(DayKeyError):
-    """The tree reaches from 1970-01-01 to 2149-06-06, and this day is not in it."""
+    """A day lies outside the range of day keys, 1970-01-01 to 2149-06-06."""
 
 
 class DayTreeBrokenError(ValueError):
-    """The bytes are not those of a day tree."""
+    """The bytes are not a valid serialized tree of day keys."""
 
 
 @dataclass(frozen=True, slots=True)
 class DayTree:
-    """The seeds that are left, and so the days that are left. Never changed: `destroyed` gives another one.
+    """An immutable tree of seeds that yields an encryption key for each day not yet destroyed.
 
     seeds: 32 bytes each, by their place in the tree, numbered like a heap: the root is 1, below n are 2n and
     2n + 1, and day d of the era is 65536 + d. No seed lies above another one.
@@ -67,9 +59,9 @@ class DayTree:
         return FIRST_DAY <= day <= LAST_DAY and self._above(_leaf(day)) is not None
 
     def key(self, day: datetime.date) -> EncryptionKey:
-        """The key of `day`; DayDestroyedError or DayOutOfRangeError where there is none.
+        """Derive the encryption key of `day`. Raises DayDestroyedError or DayOutOfRangeError.
 
-        Costs about 0.3 ms, and next to nothing for the few days that were asked for lately.
+        Takes about 0.3 ms; the last few keys are cached.
         """
         leaf = _leaf(day)
         above = self._above(leaf)
@@ -83,7 +75,7 @@ class DayTree:
         return key
 
     def own_key(self, day: datetime.date) -> bytes | None:
-        """A key, 32 bytes, for what its owner alone is to read, gone with `day`; None where there is none."""
+        """Derive the day's 32-byte symmetric key for the owner's private data; None if there is none."""
         if day not in self:
             return None
         leaf = _leaf(day)
@@ -98,7 +90,7 @@ class DayTree:
         return key
 
     def destroyed(self, day: datetime.date) -> "DayTree":
-        """The tree without `day`: all other days keep their keys. The same tree where it is gone already.
+        """Return a tree without the key of `day`, or this tree if that key is already gone.
 
         Raises DayOutOfRangeError. `self` still holds the day: drop it, and see node.keys.files.destroy_day.
         """
@@ -114,12 +106,12 @@ class DayTree:
         return DayTree(seeds)
 
     def to_bytes(self) -> bytes:
-        """The byte form: deterministic CBOR, [format, {place: seed}]. Secret."""
+        """Serialize the tree as deterministic CBOR, [format, {place: seed}]. The result is secret."""
         return cbor.encode([_FORMAT, self.seeds])
 
     @classmethod
     def from_bytes(cls, raw: bytes) -> "DayTree":
-        """The tree that `to_bytes` wrote, else DayTreeBrokenError."""
+        """Parse a tree that `to_bytes` wrote. Raises DayTreeBrokenError."""
         try:
             name, seeds = cbor.as_record(cbor.decode(raw), str, dict)
         except cbor.CborInvalidError as error:
@@ -132,7 +124,7 @@ class DayTree:
         return tree
 
     def _above(self, number: int) -> int | None:
-        """The place of the seed that gives the one at `number`: there is at most one, itself or above it."""
+        """Return the index of the stored seed at or above `number`; there is at most one."""
         return next((place for up in range(LEVELS + 1) if (place := number >> up) in self.seeds), None)
 
 
@@ -140,12 +132,12 @@ NO_DAYS = DayTree({})  # that of a key set without day keys
 
 
 def new_day_tree() -> DayTree:
-    """A tree with all its days, from the system's randomness."""
+    """Create a complete tree of day keys from a random seed."""
     return day_tree(secrets.token_bytes(SEED_BYTES))
 
 
 def day_tree(root: bytes) -> DayTree:
-    """The tree with all its days that grows from `root`, 32 bytes."""
+    """Create the complete tree of day keys from the 32-byte seed `root`."""
     if len(root) != SEED_BYTES:
         raise ValueError(f"a seed has {SEED_BYTES} bytes")
     return DayTree({_ROOT: root})
@@ -158,7 +150,7 @@ def _leaf(day: datetime.date) -> int:
 
 
 def _way_down(above: int, leaf: int) -> list[int]:
-    """The places below `above` on the way to `leaf`, the leaf last."""
+    """Return the indexes on the path from below `above` down to `leaf`."""
     steps = leaf.bit_length() - above.bit_length()
     return [leaf >> step for step in reversed(range(steps))]
 

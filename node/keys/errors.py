@@ -1,4 +1,4 @@
-"""What can be wrong with private keys on disk. Each says what to do, and never shows a key or a passphrase.
+"""Errors about private key files. Each message gives a remedy and never shows a key or a passphrase.
 
 KeyFileError
 ├── KeyFileExistsError    keys are never overwritten
@@ -23,7 +23,7 @@ class KeyFileError(YakujoError):
 
 
 class KeyFileExistsError(KeyFileError):
-    """Keys are there already: move them away by hand if they are no longer wanted."""
+    """A key file already exists. Keys are never overwritten: move it away by hand."""
 
 
 class KeyFileMissingError(KeyFileError):
@@ -31,15 +31,15 @@ class KeyFileMissingError(KeyFileError):
 
 
 class KeyFileExposedError(KeyFileError):
-    """Others could read or replace the file."""
+    """A key file's mode or owner would let other users read or replace it."""
 
 
 class KeyFileBrokenError(KeyFileError):
-    """Damaged, of another version, or moved to another owner's name: restore it from a backup."""
+    """A key file is damaged, of another version, or renamed to another owner: restore it from a backup."""
 
 
 class WrappingError(KeyFileError):
-    """The keys are wrapped in another way than was asked for: correct the settings."""
+    """A key file is protected in another way (passphrase, token or none) than the settings specify."""
 
 
 class PassphraseError(WrappingError):
@@ -47,7 +47,7 @@ class PassphraseError(WrappingError):
 
 
 class WrappingsMixedError(WrappingError):
-    """The files of one directory are wrapped in different ways: finish the change that was interrupted."""
+    """The key files in one directory are protected in different ways, after an interrupted change."""
 
 
 class TokenError(KeyFileError):
@@ -59,7 +59,7 @@ class TokenLibraryError(TokenError):
 
 
 class TokenMissingError(TokenError):
-    """No token that the library sees has this label, or more than one."""
+    """No PKCS#11 token has the configured label, or more than one has."""
 
 
 class TokenPinError(TokenError):

@@ -1,7 +1,7 @@
-"""The form of a file with a private key, and how it is read, made, replaced and removed.
+"""The format of a private key file, and how one is read, created, replaced and removed.
 
-A small JSON object: `format`, `owner`, whose key it is, and the fields of its wrapping (node.keys.wrapping).
-Mode 0600; whole or not there at all; on disk before a call returns.
+The file is a small JSON object: `format`, `owner`, and the fields of its wrapping (node.keys.wrapping). It
+has mode 0600, is written atomically, and is synced to disk before a call returns.
 """
 
 import contextlib
@@ -28,14 +28,14 @@ from node.keys.errors import (
 from node.keys.wrapping import FORMAT, Protection, Wrapping, wrapping_of
 from node.keys.xwing import SEED_BYTES
 
-# A tree of days that has lost every second one is the largest there can be: 32,768 seeds, 1.7 MB in base64.
+# The largest day tree has every second day destroyed: 32,768 seeds, 1.7 MB in base64.
 FILE_BYTES_MAX = 2 * 1024 * 1024
 
 
 def read_fields(path: Path, owner: str | None = None) -> dict[str, Any]:
-    """The fields of a key file, read only if nobody else could have read or written it; else a KeyFileError.
+    """Read a key file's JSON fields after checking that only its owner has access. Raises KeyFileError.
 
-    owner: whose it must be; None where the caller looks at `owner` himself.
+    owner: the required key owner; None if the caller checks the field `owner`.
     """
     try:
         with path.open("rb") as file:
@@ -55,7 +55,7 @@ def read_fields(path: Path, owner: str | None = None) -> dict[str, Any]:
 
 
 def write_new(path: Path, owner: str, content: bytes, wrapping: Wrapping) -> None:
-    """Put a key file in place; KeyFileExistsError where the name is taken, for keys are never overwritten."""
+    """Create a key file. Raises KeyFileExistsError if it exists: keys are never overwritten."""
     part = _written_beside(path, owner, content, wrapping)
     try:
         os.link(part, path)  # unlike a rename, it fails where the name is taken
@@ -67,9 +67,9 @@ def write_new(path: Path, owner: str, content: bytes, wrapping: Wrapping) -> Non
 
 
 def write_new_seed(path: Path, owner: str, protection: Protection) -> Wrapping:
-    """Put a file with a fresh seed in place; how it is wrapped. Its folder is made with mode 0700 if absent.
+    """Create a key file with a random seed, and return its wrapping. A missing folder gets mode 0700.
 
-    Raises KeyFileExistsError where there is one.
+    Raises KeyFileExistsError if the file exists.
     """
     refuse_existing(path)
     wrapping = wrapping_of(protection)
@@ -82,9 +82,9 @@ def write_new_seed(path: Path, owner: str, protection: Protection) -> Wrapping:
 def read_seed(
     path: Path, kind: str, name: re.Pattern[str], protection: Protection, what: str
 ) -> tuple[str, bytes]:
-    """Whose key a file holds, and its seed, else a KeyFileError.
+    """Return the owner's name and the seed from a key file. Raises KeyFileError.
 
-    kind: what stands before the name of its owner, which has the form `name`. what: it should be, in words.
+    kind: the prefix of the owner's name, which must match `name`. what: the expected key, for error texts.
     """
     fields = read_fields(path)
     owner = str(fields.get("owner"))
@@ -98,10 +98,10 @@ def read_seed(
 
 
 def replace(path: Path, owner: str, content: bytes, wrapping: Wrapping) -> None:
-    """Put another content in the place of a key file. A crash leaves the old one or the new one, whole.
+    """Replace a key file atomically, so that a crash leaves either the old or the new one.
 
-    Then the old bytes are overwritten where they lay, as far as the file system lets them be: see
-    node.keys.files.destroy_day for what that is worth.
+    The old bytes are then overwritten as far as the file system allows: see node.keys.files.destroy_day for
+    the limits.
     """
     path.chmod(0o600)  # an operator may have made it read-only
     with path.open("r+b") as old:  # stays open, so that its bytes can be reached when it has lost its name
@@ -115,7 +115,7 @@ def replace(path: Path, owner: str, content: bytes, wrapping: Wrapping) -> None:
 
 
 def sweep(path: Path) -> None:
-    """Remove what interrupted runs left beside a key file: it may hold keys that were destroyed since."""
+    """Wipe temporary files that interrupted runs left beside a key file: they may hold destroyed keys."""
     for left in sorted(path.parent.glob(f".{path.name}.*")):
         with left.open("r+b") as file:
             left.unlink()
@@ -125,7 +125,7 @@ def sweep(path: Path) -> None:
 
 @contextlib.contextmanager
 def alone_in(folder: Path) -> Iterator[None]:
-    """Let one process at a time change keys in `folder`: two would undo one another's change."""
+    """Lock `folder` so that only one process at a time changes its keys."""
     try:
         descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     except OSError as error:
@@ -138,7 +138,7 @@ def alone_in(folder: Path) -> Iterator[None]:
 
 
 def check_private(path: Path, status: os.stat_result) -> None:
-    """KeyFileExposedError where another user could read or replace what `status` was taken of."""
+    """Raise KeyFileExposedError if another user could read or replace the file or folder."""
     if status.st_uid != os.geteuid():
         raise KeyFileExposedError(another_owner(path))
     if stat.S_IMODE(status.st_mode) & 0o077:
@@ -147,18 +147,18 @@ def check_private(path: Path, status: os.stat_result) -> None:
 
 
 def refuse_existing(path: Path) -> None:
-    """KeyFileExistsError where there is something at `path`, be it a dangling link."""
+    """Raise KeyFileExistsError if anything exists at `path`, even a dangling link."""
     if os.path.lexists(path):
         raise KeyFileExistsError(taken(path))
 
 
 def taken(path: Path) -> str:
-    """What to say of a name that is taken."""
+    """Return the error text for a key file that already exists."""
     return f"{path} exists and is not overwritten: move it away to make a new one"
 
 
 def _written_beside(path: Path, owner: str, content: bytes, wrapping: Wrapping) -> Path:
-    """A file with the whole content, on disk, under a name that no reader looks at."""
+    """Write and sync the key file's content under a temporary name."""
     fields = {"format": FORMAT, "owner": owner, **wrapping.closed(owner, content)}
     part = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
     descriptor = os.open(part, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
@@ -174,7 +174,7 @@ def _written_beside(path: Path, owner: str, content: bytes, wrapping: Wrapping) 
 
 
 def _overwrite(file: BinaryIO) -> None:
-    """Zeros over all that `file` holds, once no name leads to it any more; a disk that refuses is let be."""
+    """Overwrite an unlinked file with zeros, ignoring disk errors."""
     status = os.fstat(file.fileno())
     if status.st_nlink:  # under another name it may be the key file itself: see write_new
         return

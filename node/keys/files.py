@@ -1,13 +1,8 @@
-"""The private keys of a node on disk, each owner's in a file of its own that nobody else may read.
+"""A node's private keys on disk, in one file per owner that no other user may read.
 
-    create_keys(directory, institutions, protection)       load_keys(directory, protection) -> NodeKeys
-    add_institution(directory, institution, protection)    rewrap(directory, old, new)
-    destroy_day(directory, institution, day, protection)
-
-`sp.key` holds the SP's signing seed; `<LEI>.key` an institution's seeds for encryption and signing, and its
-tree of day keys (node.keys.day_keys). A protection is a passphrase, a token's wrapping, or None for keys in
-clear. node.keys.file_form says what a file looks like, node.keys.wrapping how it is protected,
-node.keys.errors what can be wrong with it.
+`sp.key` holds the SP's signing seed; `<LEI>.key` holds an institution's encryption and signing seeds and its
+tree of day keys (node.keys.day_keys). A protection is a passphrase, a token's wrapping, or None for
+unencrypted keys. See node.keys.file_form for the format, and node.keys.wrapping for the protection.
 """
 
 import datetime
@@ -55,9 +50,9 @@ _SEEDS_BYTES = 2 * SEED_BYTES
 
 
 def create_keys(directory: Path, institutions: Iterable[str], protection: Protection) -> NodeKeys:
-    """Make the SP's key and those of each of `institutions` (LEIs), on disk before this returns.
+    """Generate the keys of the SP and of each of `institutions` (LEIs), and sync them to disk.
 
-    directory: made with mode 0700 if absent.
+    directory: created with mode 0700 if missing.
     """
     owners = [*sorted(set(institutions)), SP_OWNER]  # the SP's key last: it marks the set as complete
     for path in (_path(directory, owner) for owner in owners):
@@ -71,7 +66,7 @@ def create_keys(directory: Path, institutions: Iterable[str], protection: Protec
 
 
 def add_institution(directory: Path, institution: str, protection: Protection) -> NodeKeys:
-    """Make the keys of one more institution beside the existing ones, under the same protection."""
+    """Generate the keys of one more institution, under the same protection as the existing ones."""
     path = _path(directory, institution)
     refuse_existing(path)
     wrapping = wrapping_of(protection)
@@ -83,7 +78,7 @@ def add_institution(directory: Path, institution: str, protection: Protection) -
 
 
 def load_keys(directory: Path, protection: Protection) -> NodeKeys:
-    """All keys in `directory`, after checking that nobody else can read them; else a KeyFileError."""
+    """Load all keys in `directory`, checking that no other user can read them. Raises KeyFileError."""
     if not directory.is_dir():
         raise KeyFileMissingError(f"there is no directory {directory}: make the keys first, or correct it")
     check_private(directory, directory.stat())
@@ -97,7 +92,7 @@ def load_keys(directory: Path, protection: Protection) -> NodeKeys:
 
 
 def destroy_day(directory: Path, institution: str, day: datetime.date, protection: Protection) -> DayTree:
-    """Destroy the key of one day of one institution (LEI): the tree that is left, for `NodeKeys.with_days`.
+    """Destroy an institution's key for one day on disk, and return its remaining tree of day keys.
 
     After it nothing in `directory` gives that key, nor does anything that a crash had left there. It may be
     repeated at will, and must be after a crash. It cannot reach:
@@ -127,11 +122,11 @@ def destroy_day(directory: Path, institution: str, day: datetime.date, protectio
 
 
 def rewrap(directory: Path, old: Protection, new: Protection) -> NodeKeys:
-    """Change what protects all keys in `directory`; nothing is changed unless all of them open.
+    """Re-encrypt all keys in `directory` under a new protection. Changes nothing unless all decrypt.
 
-    File by file, each as a whole. After a crash some are wrapped in the old way and some in the new:
-    `load_keys` says so, and the same call again does the rest. A node that runs meanwhile goes on with the
-    old protection and cannot destroy days with it: start it anew.
+    Each file is replaced atomically. After a crash `load_keys` reports mixed protections, and repeating this
+    call finishes the change. A running node keeps the old protection and cannot destroy days until it is
+    restarted.
     """
     before, after = wrapping_of(old), wrapping_of(new)
     with alone_in(directory):
@@ -206,7 +201,7 @@ KEY_FILE = "sp.key"
 
 
 def next_key(folder: Path, protection: Protection) -> Ed25519PrivateKey | None:
-    """The key in a keys folder that is to replace the one in use, if there is one. Raises KeyFileError."""
+    """Load the signing key that is to replace the current one; None if there is none. Raises KeyFileError."""
     if not (folder / NEXT_FOLDER / KEY_FILE).exists():
         return None
     return load_keys(folder / NEXT_FOLDER, protection).signing

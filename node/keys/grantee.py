@@ -1,4 +1,4 @@
-"""The key of a grantee, such as an auditor or a trust bank, to whom days are granted later.
+"""The key pair of a grantee: an outside reader, such as an auditor, who is given access to days.
 
     create_grantee(folder, name, protection) -> Grantee     load_grantee(folder, protection) -> Grantee
 
@@ -26,16 +26,16 @@ _OWNER = "reader "
 
 @dataclass(frozen=True, slots=True)
 class Grantee:
-    """Whoever is granted days, and its key pair. name: as it calls itself."""
+    """An outside reader who can be granted access to days, such as an auditor: its name and key pair."""
 
     name: str
     encryption: EncryptionKey
 
 
 def create_grantee(folder: Path, name: str, protection: Protection) -> Grantee:
-    """Make a grantee's key, and its card, in `folder` (made with mode 0700 if absent).
+    """Generate a grantee's private key and public card in `folder` (created with mode 0700 if missing).
 
-    Raises KeyFileExistsError where there is one: what was granted to it could not be read any more.
+    Raises KeyFileExistsError if there is a key: replacing it would make earlier grants unreadable.
     """
     if NAME.fullmatch(name) is None:
         raise KeyFileError(
@@ -48,6 +48,6 @@ def create_grantee(folder: Path, name: str, protection: Protection) -> Grantee:
 
 
 def load_grantee(folder: Path, protection: Protection) -> Grantee:
-    """The grantee's key in `folder`, else a KeyFileError."""
+    """Load a grantee's name and key pair from `folder`. Raises KeyFileError."""
     name, seed = read_seed(folder / KEY_FILE, _OWNER, NAME, protection, "a reader's key")
     return Grantee(name, encryption_key(seed))

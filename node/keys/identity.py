@@ -32,21 +32,21 @@ _STATEMENT_LABEL = b"yakujo institution statement 1\n"
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """An institution and its private identity key. lei: its LEI."""
+    """An institution's LEI and the private identity key with which it signs governance statements."""
 
     lei: str
     signing: Ed25519PrivateKey = field(repr=False)
 
     @property
     def public_text(self) -> str:
-        """The public key as `identity_key` of the network file has it."""
+        """The public key as text, as in `identity_key` of the network file."""
         return signing_text(self.signing.public_key())
 
 
 def create_identity(folder: Path, lei: str, protection: Protection) -> Identity:
-    """Make the identity key of the institution `lei`, and its card, in `folder` (made, 0700, if absent).
+    """Generate an institution's identity key and public card in `folder` (created, 0700, if missing).
 
-    Raises KeyFileExistsError where there is one: an identity is never overwritten.
+    Raises KeyFileExistsError if there is a key: an identity is never overwritten.
     """
     if INSTITUTION.fullmatch(lei) is None:
         raise KeyFileError(f"{lei!r} is not an LEI: an identity is that of one institution")
@@ -57,21 +57,21 @@ def create_identity(folder: Path, lei: str, protection: Protection) -> Identity:
 
 
 def load_identity(folder: Path, protection: Protection) -> Identity:
-    """The identity in `folder`, else a KeyFileError."""
+    """Load an institution's identity key from `folder`. Raises KeyFileError."""
     what = "an institution's identity"
     lei, seed = read_seed(folder / KEY_FILE, _OWNER, INSTITUTION, protection, what)
     return Identity(lei, Ed25519PrivateKey.from_private_bytes(seed))
 
 
 def sign_statement(key: Ed25519PrivateKey, statement: bytes) -> str:
-    """The signature of an institution under `statement`, base64."""
+    """Sign `statement` with an institution's identity key, and return the signature in base64."""
     return base64.b64encode(key.sign(_STATEMENT_LABEL + statement)).decode()
 
 
 def verify_statement(public: str, statement: bytes, signature: str) -> bool:
-    """Whether the holder of the key `public`, as `signing_text` writes it, has signed exactly `statement`.
+    """Return whether `signature` is a valid signature of `statement` by the base64 identity key `public`.
 
-    Any text may be given. False for one that is no key, and for a signature not in its only text form.
+    Never raises: an invalid key or non-canonical base64 gives False.
     """
     try:
         raw = base64.b64decode(signature, validate=True)

@@ -1,4 +1,4 @@
-"""The private keys of a running node, and the folder they came from, so that a day's can be destroyed."""
+"""A running node's private keys, together with their folder so that day keys can be destroyed."""
 
 import datetime
 from pathlib import Path
@@ -11,9 +11,9 @@ from node.keys.wrapping import Protection, wrapping_of
 
 
 class KeyRing:
-    """keys: as they are now. folder, protection: where they lie; None for keys that are in memory alone.
+    """A running node's current private keys. folder, protection: their storage; None if only in memory.
 
-    signing: the SP's signing key, and the next one, where it is being replaced.
+    signing: the SP's signing key, followed by its successor during a key rotation.
     """
 
     def __init__(
@@ -30,17 +30,17 @@ class KeyRing:
 
     @classmethod
     def load(cls, folder: Path, protection: Protection) -> "KeyRing":
-        """The keys in a folder. Raises KeyFileError."""
+        """Load the key ring from a keys folder. Raises KeyFileError."""
         wrapping = wrapping_of(protection)  # kept: its slow step is done once
         return cls(load_keys(folder, wrapping), folder, wrapping, next_key(folder, wrapping))
 
     def has_day(self, lei: str, day: datetime.date) -> bool:
-        """Whether the key of an institution's day is still there."""
+        """Return whether the ring still holds an institution's key for a day."""
         own = self.keys.institutions.get(lei)
         return own is not None and day in own.days
 
     def destroy_day(self, lei: str, day: datetime.date) -> None:
-        """Destroy it, on disk first. May be repeated."""
+        """Destroy an institution's key for a day, on disk and then in memory. Idempotent."""
         own = self.keys.institutions[lei]
         if self._folder is not None:
             left = destroy_day(self._folder, lei, day, self._protection)

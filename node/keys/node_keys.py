@@ -1,4 +1,4 @@
-"""The keys of a node: one for the SP, which signs blocks, and those of each institution that it serves.
+"""A node's keys: the SP's key, which signs blocks, and the keys of each institution that it serves.
 
 An institution's delegation to this SP has a long-lived X-Wing key and one for each day, to which day secrets
 are sealed, and an Ed25519 key. Private keys live in node.keys.files; this module makes them from their seeds
@@ -46,14 +46,14 @@ SIGNING_PUBLIC_BYTES = 32
 
 
 class PublicKeyInvalidError(YakujoError, ValueError):
-    """A text is not the public key that it should be; get it anew from its owner."""
+    """A text is not a valid public key of the expected type."""
 
 
 @dataclass(frozen=True, slots=True)
 class InstitutionKeys:
-    """The keys of one institution's delegation to this SP. institution: its LEI.
+    """The private keys with which this SP acts for one institution. institution: its LEI.
 
-    encryption: long-lived, for what is sealed before a day's key is announced. days: a key for each day.
+    encryption: the long-lived key, used until a day's key is announced. days: a key for each day.
     """
 
     institution: str
@@ -70,9 +70,9 @@ class NodeKeys:
     institutions: Mapping[str, InstitutionKeys]
 
     def opening_keys(self, day: datetime.date) -> dict[str, list[MLKEM768X25519PrivateKey]]:
-        """The keys that a secret of `day` may be sealed to, by LEI, as open_secret takes them.
+        """Return, by LEI, the private keys that may decrypt a day secret of `day`.
 
-        The day's own comes first, then the long-lived one: that alone where the day is destroyed or out of
+        The day's key comes first, then the long-lived one. The day's key is omitted if destroyed or out of
         range.
         """
         return {
@@ -81,35 +81,35 @@ class NodeKeys:
         }
 
     def with_days(self, institution: str, days: DayTree) -> "NodeKeys":
-        """These keys after a day of `institution` (LEI) is destroyed. Drop the old ones: they hold it."""
+        """Return a copy with new day keys for `institution`. Drop the original: it holds destroyed days."""
         changed = replace(self.institutions[institution], days=days)
         return replace(self, institutions={**self.institutions, institution: changed})
 
 
 def new_encryption_key() -> EncryptionKey:
-    """A key pair from the system's randomness."""
+    """Generate a random X-Wing encryption key pair."""
     return encryption_key(secrets.token_bytes(SEED_BYTES))
 
 
 def institution_keys(institution: str, seeds: bytes, days: DayTree = NO_DAYS) -> InstitutionKeys:
-    """The keys made from 64 bytes, the X-Wing seed and the Ed25519 seed, and the tree of the days' keys."""
+    """Derive an institution's keys from 64 bytes: the X-Wing seed, then the Ed25519 seed."""
     encryption = encryption_key(seeds[:SEED_BYTES])
     signing = Ed25519PrivateKey.from_private_bytes(seeds[SEED_BYTES:])
     return InstitutionKeys(institution, encryption, signing, days)
 
 
 def signing_text(key: Ed25519PublicKey) -> str:
-    """A signing key as text, for `signing_public_key`."""
+    """Encode an Ed25519 public key as base64, which `signing_public_key` parses."""
     return base64.b64encode(key.public_bytes_raw()).decode()
 
 
 def signing_public_key(text: str) -> Ed25519PublicKey:
-    """The Ed25519 key that `signing_text` wrote, else PublicKeyInvalidError."""
+    """Parse an Ed25519 public key from base64. Raises PublicKeyInvalidError."""
     return Ed25519PublicKey.from_public_bytes(_raw(text, SIGNING_PUBLIC_BYTES, "a signing key"))
 
 
 def encryption_public_key(text: str) -> MLKEM768X25519PublicKey:
-    """The X-Wing key that `EncryptionKey.public_text` wrote, else PublicKeyInvalidError."""
+    """Parse an X-Wing public key from base64. Raises PublicKeyInvalidError."""
     raw = _raw(text, ENCRYPTION_PUBLIC_BYTES, "an encryption key")
     try:
         mlkem = MLKEM768PublicKey.from_public_bytes(raw[:MLKEM_PUBLIC_BYTES])

@@ -1,11 +1,10 @@
-"""Keys protected by a PKCS#11 token: a security module, a smart card, or SoftHSM.
+"""Key files protected by a PKCS#11 token: a hardware security module, a smart card, or SoftHSM.
 
-    make_token_key(place)     TokenWrapping(place): a node.keys.wrapping.Wrapping
+An AES-256 key that never leaves the token wraps (CKM_AES_GCM) one random key, which is stored wrapped in
+every file of a directory and encrypts its content. So the token is used once per node start, and a tree of
+day keys may be larger than the token could process.
 
-An AES-256 key that never leaves the token wraps (CKM_AES_GCM) one random key, which stands so wrapped in
-every file of a directory and encrypts its content. So the token is asked once when a node starts and not for
-each file, and an institution's tree of days may be larger than what a token takes at once.
-python-pkcs11 (the extra `pkcs11`) is imported by what is used here, not by importing this module.
+python-pkcs11 (the extra `pkcs11`) is imported on first use, not with this module.
 """
 
 import contextlib
@@ -30,13 +29,13 @@ if TYPE_CHECKING:
     import pkcs11
 
 _NONCE_BYTES, _TAG_BITS = 12, 128
-_LABEL = b"yakujo wrapping key 1"  # associated data: what else the token's key encrypts opens nothing here
-_ONE_AT_A_TIME = threading.Lock()  # to log in is a state of the whole process: a second session could not
+_LABEL = b"yakujo wrapping key 1"  # associated data: separates other uses of the token's key
+_ONE_AT_A_TIME = threading.Lock()  # login state is per process, so sessions cannot overlap
 
 
 @dataclass(frozen=True, slots=True)
 class TokenPlace:
-    """Where the wrapping key is. module: the token's library. token, key: their labels. pin: the user's."""
+    """The location of a wrapping key in a PKCS#11 token. module: the library. token, key: labels."""
 
     module: Path
     token: str
@@ -45,7 +44,7 @@ class TokenPlace:
 
 
 class TokenWrapping(KeyedWrapping):
-    """Under a key of a token. Its calls raise TokenError where the token does not serve."""
+    """Protection of key files by a key in a PKCS#11 token. Methods raise TokenError if the token fails."""
 
     cipher = TOKEN_CIPHER
     origin_field = "wrapped_key"
@@ -55,11 +54,11 @@ class TokenWrapping(KeyedWrapping):
         self._place = place
 
     def closed(self, owner: str, content: bytes) -> dict[str, str]:
-        """The content encrypted, with the labels of the token and the key that open it."""
+        """Encrypt `content` into key file fields, including the labels of the token and its key."""
         return {"token": self._place.token, "key": self._place.key, **super().closed(owner, content)}
 
     def opened(self, owner: str, fields: Mapping[str, Any]) -> bytes:
-        """The content; WrappingError also where another token or key has wrapped it."""
+        """Decrypt a key file's fields. Raises WrappingError also if another token or key wrapped it."""
         named = (fields.get("token"), fields.get("key"))
         if fields.get("cipher") == self.cipher and named != (self._place.token, self._place.key):
             raise WrappingError(f"the keys of {owner} are {described(fields)}")
@@ -79,9 +78,9 @@ class TokenWrapping(KeyedWrapping):
 
 
 def make_token_key(place: TokenPlace) -> None:
-    """Make the wrapping key in the token: AES-256, to stay there, never to be shown or taken out.
+    """Generate the non-extractable AES-256 wrapping key inside a PKCS#11 token.
 
-    Raises TokenKeyError where there is one of this label, or the token refuses.
+    Raises TokenKeyError if the label is taken or the token refuses.
     """
     with _session(place, writing=True) as session:
         import pkcs11  # noqa: PLC0415 - optional, and proven to be there by _session

@@ -1,13 +1,10 @@
-"""How the secret in a key file is protected: in clear, under a passphrase, or by a token's key.
+"""Protection of the secret in a key file: none, a passphrase, or a hardware token.
 
-    wrapping_of(protection) -> Wrapping     wrapping.closed(owner, content) -> fields
-                                            wrapping.opened(owner, fields) -> content
-
-A wrapping gives the fields of a file that are its own: `cipher`, which says how the file is wrapped, what
-leads to the key, and `secret`: the content in AES-256-GCM, bound to its owner's name, so that a file that is
-renamed to another owner does not open. The key is made of the passphrase by scrypt (RFC 7914) and the file's
-salt, or lies in the file, wrapped by a token (node.keys.pkcs11). (PKCS#8, as the cryptography package
-writes it, protects a key by 2,048 rounds of PBKDF2, and has no form for X-Wing or a tree of days.)
+A wrapping owns these fields of the file: `cipher`, which names the method; the salt or wrapped key; and
+`secret`, the content in AES-256-GCM, bound to its owner's name so that a renamed file does not decrypt. The
+key is derived from the passphrase by scrypt (RFC 7914), or wrapped by a token (node.keys.pkcs11). PKCS#8 is
+not used: the cryptography package writes it with only 2,048 rounds of PBKDF2, and it has no form for X-Wing
+or a tree of day keys.
 """
 
 import base64
@@ -32,18 +29,18 @@ _SCRYPT_COST, _SCRYPT_BLOCK = 2**17, 8  # 128 MiB for about half a second, once 
 
 
 class Wrapping(ABC):
-    """Turns the secret of a key file into fields of the file and back. Its repr shows nothing."""
+    """A method of protecting a key file: converts its secret to JSON fields and back. Its repr is safe."""
 
     cipher: ClassVar[str]
 
     @abstractmethod
     def closed(self, owner: str, content: bytes) -> dict[str, str]:
-        """The fields of the file that holds `content` of `owner`."""
+        """Return the key file fields that hold `owner`'s secret `content`."""
 
     def opened(self, owner: str, fields: Mapping[str, Any]) -> bytes:
-        """The content in a file of `owner`.
+        """Return the secret from the fields of `owner`'s key file.
 
-        Raises WrappingError where it is wrapped in another way than this, KeyFileBrokenError, TokenError.
+        Raises WrappingError if it is protected by another method, KeyFileBrokenError or TokenError.
         """
         if fields.get("cipher") != self.cipher:
             raise WrappingError(f"the keys of {owner} are {described(fields)}")
@@ -57,12 +54,12 @@ class Wrapping(ABC):
 
 
 class ClearWrapping(Wrapping):
-    """No protection but the file's mode."""
+    """The wrapping of unencrypted key files, which only their file mode protects."""
 
     cipher = _NONE
 
     def closed(self, owner: str, content: bytes) -> dict[str, str]:  # noqa: ARG002 - nothing binds it here
-        """The content as it is."""
+        """Return key file fields with `content` in base64, unencrypted."""
         return {"cipher": self.cipher, "secret": to_text(content)}
 
     def _content(self, owner: str, fields: Mapping[str, Any]) -> bytes:  # noqa: ARG002 - as above
@@ -70,9 +67,9 @@ class ClearWrapping(Wrapping):
 
 
 class KeyedWrapping(Wrapping):
-    """AES-256-GCM under a key that the file leads to, by what stands in its field `origin_field`.
+    """Base of wrappings that use AES-256-GCM, with a key derived from the file's field `origin_field`.
 
-    Getting at the key is slow, so all files of a directory share one origin, and it is done once.
+    Deriving the key is slow, so all files of a directory share one origin and the key is cached.
     """
 
     origin_field: ClassVar[str]
@@ -82,7 +79,7 @@ class KeyedWrapping(Wrapping):
         self._keys: dict[bytes, bytes] = {}
 
     def closed(self, owner: str, content: bytes) -> dict[str, str]:
-        """The content encrypted, under the key of the file that was opened last, else under a new one."""
+        """Encrypt `content` into key file fields, reusing the last opened file's key if there is one."""
         if self._origin is None:
             self._origin = self._new_origin()
         nonce = secrets.token_bytes(_NONCE_BYTES)
@@ -106,7 +103,7 @@ class KeyedWrapping(Wrapping):
         return self._keys[origin]
 
     def _refusal(self, owner: str) -> KeyFileError:
-        """What it means that the key does not open the file."""
+        """Return the error to raise when the key does not decrypt the file."""
         return KeyFileBrokenError(_damaged(owner))
 
     @abstractmethod
@@ -118,7 +115,7 @@ class KeyedWrapping(Wrapping):
 
 
 class PassphraseWrapping(KeyedWrapping):
-    """Under a passphrase. Raises PassphraseError where it is empty."""
+    """Protection of key files by a passphrase. Raises PassphraseError if it is empty."""
 
     cipher = _SCRYPT
     origin_field = "salt"
@@ -149,9 +146,9 @@ Protection: TypeAlias = Wrapping | bytes | None
 
 
 def wrapping_of(protection: Protection) -> Wrapping:
-    """What protects keys: a passphrase, another wrapping such as a token's, or None for keys in clear.
+    """Return the wrapping for a passphrase, an existing wrapping, or None (unencrypted keys).
 
-    Keep what this returns where several calls follow one another: it makes the slow step once.
+    Reuse the result for a series of calls: it caches the slow key derivation.
     """
     if isinstance(protection, Wrapping):
         return protection
@@ -159,7 +156,7 @@ def wrapping_of(protection: Protection) -> Wrapping:
 
 
 def described(fields: Mapping[str, Any]) -> str:
-    """How a file is wrapped, and what its reader must therefore give."""
+    """Describe how a key file is protected, and what the operator must supply to open it."""
     cipher = fields.get("cipher")
     if cipher == TOKEN_CIPHER:
         token, key = fields.get("token"), fields.get("key")
@@ -173,12 +170,12 @@ def described(fields: Mapping[str, Any]) -> str:
 
 
 def to_text(raw: bytes) -> str:
-    """Bytes as a field of the file, base64."""
+    """Encode bytes as base64 for a key file field."""
     return base64.b64encode(raw).decode()
 
 
 def from_text(text: str) -> bytes:
-    """What `to_text` wrote. Raises TypeError or ValueError."""
+    """Decode a base64 key file field. Raises TypeError or ValueError."""
     return base64.b64decode(text, validate=True)
 
 

@@ -1,4 +1,4 @@
-"""X-Wing key pairs (ML-KEM-768 and X25519) from 32-byte seeds: what day secrets are sealed to."""
+"""X-Wing key pairs (ML-KEM-768 and X25519) from 32-byte seeds. Day secrets are encrypted to them."""
 
 import base64
 import hashlib
@@ -29,7 +29,7 @@ class EncryptionKey:
 
 
 def encryption_key(seed: bytes) -> EncryptionKey:
-    """The X-Wing key pair of a 32-byte seed, by the draft's expandDecapsulationKey: SHAKE256 to 96 bytes."""
+    """Derive an X-Wing key pair from a 32-byte seed (the draft's expandDecapsulationKey, SHAKE256)."""
     if len(seed) != SEED_BYTES:
         raise ValueError(f"a seed has {SEED_BYTES} bytes")
     expanded = hashlib.shake_256(seed).digest(_MLKEM_SEED_BYTES + 32)

@@ -1,8 +1,8 @@
-"""The ledger as bytes: entries in signed blocks, one tree over all entries, and checkpoints of that tree.
+"""The ledger's byte formats: entries in signed blocks, a Merkle tree over all entries, and checkpoints.
 
-entry                      the kinds of entries, and their byte form
-block, block_header        what one service provider publishes at once; its signed header alone
-tree                       the Merkle tree over all entries, and how a store keeps it
-checkpoint                 what a member signs of the tree, and the text form of it
-ledger                     what a node asks of the ordering service, whichever that is
+entry                      the kinds of entries and their encoding
+block, block_header        the entries that one service provider publishes at once; their signed header
+tree                       the Merkle tree and its storage
+checkpoint                 a member's signed statement of the tree's root, and its text format
+ledger                     the interface of the ordering service
 """

@@ -1,4 +1,4 @@
-"""A block: what one SP publishes at once, with one signature over all of its entries.
+"""Ledger blocks: the entries that one service provider (SP) publishes at once, under one signature.
 
     sign_block(block, key) -> bytes            open_block(raw, members, network) -> Block
 
@@ -46,11 +46,10 @@ _FORM = re.compile(re.escape(_MARK) + rb"(.{32})([a-z]{1,16})", re.DOTALL)
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """The entries that one SP puts on the ledger together.
+    """The entries that one service provider (SP) puts on the ledger together.
 
-    version: of this layout. network: the network's id, 32 bytes. sp: the name of the author. seq: its number
-    among the blocks of that SP, from 1. time: microseconds UTC since 1970, the author's claim. entries: 1 to
-    1,000, opaque.
+    version: of this layout. network: the network's id, 32 bytes. sp: the author's name. seq: its number among
+    that SP's blocks, from 1. time: microseconds since 1970 UTC, as the author claims. entries: 1 to 1,000.
     """
 
     version: int
@@ -62,21 +61,21 @@ class Block:
 
 
 class BlockFault(StrEnum):
-    """Why a block was refused."""
+    """The reason why a ledger block was rejected."""
 
     MALFORMED = "malformed"  # not the CBOR or COSE structure of a block
     VERSION = "version"  # of a layout that this node does not know
     LIMIT = "limit"  # too many bytes or entries, or a number out of range
     NETWORK = "network"  # made for another network
     MEMBER = "member"  # of an SP that is not a member
-    KEY = "key"  # signed, so it says, with another key than the member's
+    KEY = "key"  # names a key that is not the member's
     SIGNATURE = "signature"  # not signed by that key, or altered since
     DIGEST = "digest"  # the entries are not those that were signed
-    REPEATED = "repeated"  # it came before, and of this copy only the digest is left
+    REPEATED = "repeated"  # a duplicate, of which only the digest is stored
 
 
 class BlockInvalidError(Exception):
-    """A block that must not be applied. `reason` is for programs, the text for people."""
+    """A ledger block is invalid and must not be applied. `reason` is the machine-readable cause."""
 
     def __init__(self, reason: BlockFault, text: str) -> None:
         super().__init__(f"block refused: {text}")
@@ -84,7 +83,7 @@ class BlockInvalidError(Exception):
 
 
 def sign_block(block: Block, key: Ed25519PrivateKey) -> bytes:
-    """The bytes to publish, signed with `key`; BlockInvalidError(LIMIT) if the block is out of bounds."""
+    """Encode and sign a block for publishing. Raises BlockInvalidError(LIMIT) if it exceeds a limit."""
     _check_fields(block, len(block.entries))
     body = b"".join(part for entry in block.entries for part in (cbor.head(cbor.BYTES, len(entry)), entry))
     digest = hashlib.sha256(body).digest()
@@ -97,9 +96,9 @@ def sign_block(block: Block, key: Ed25519PrivateKey) -> bytes:
 
 
 def open_block(raw: bytes, members: Mapping[str, Ed25519PublicKey], network: bytes) -> Block:
-    """The block in `raw`, signed by one of `members` (name: key) for `network`, else BlockInvalidError.
+    """Parse a block and verify that one of `members` signed it for `network`. Raises BlockInvalidError.
 
-    Whether its number follows the author's last one is the reader's to check: this function has no memory.
+    members: keys by SP name. The caller must check that the block's number follows its author's last one.
     """
     _require(len(raw) <= BLOCK_BYTES_MAX, BlockFault.LIMIT, f"a block has at most {BLOCK_BYTES_MAX} bytes")
     if (fault := why_left_out(raw)) in set(BlockFault):
@@ -116,14 +115,14 @@ def open_block(raw: bytes, members: Mapping[str, Ed25519PublicKey], network: byt
 
 
 def archived_block(raw: bytes) -> Block:
-    """A block that was opened when it was archived: nothing is checked again but its form."""
+    """Parse a block without verifying its signature, which was checked when it was archived."""
     return _parsed(raw).block
 
 
 def head_digest(raw: bytes) -> bytes:
-    """A digest of a block's first bytes, among them its signed header: it tells blocks apart.
+    """Hash a block's first bytes, which include its signed header and so identify the block.
 
-    Unlike that of the whole it costs no more for a large block than for a small one.
+    Unlike a digest of the whole block, the cost does not grow with its size.
     """
     return hashlib.sha256(raw[:_FRAME_BYTES_MAX]).digest()
 
@@ -154,7 +153,7 @@ def _parsed(raw: bytes) -> _Parsed:
 
 
 def leading_that_fit(entries: Iterable[bytes]) -> int:
-    """How many of `entries`, from the first, go into one block."""
+    """Return how many of `entries`, from the first, fit into one block."""
     room = BLOCK_BYTES_MAX - _FRAME_BYTES_MAX
     count = 0
     for entry in entries:
@@ -166,7 +165,7 @@ def leading_that_fit(entries: Iterable[bytes]) -> int:
 
 
 def key_id(key: Ed25519PublicKey) -> bytes:
-    """The name of a signing key in a block: the first 16 bytes of the SHA-256 of its 32 raw bytes."""
+    """Return a signing key's id in blocks: the first 16 bytes of the SHA-256 of its 32 raw bytes."""
     return hashlib.sha256(key.public_bytes_raw()).digest()[:16]
 
 
@@ -245,17 +244,17 @@ def _require(holds: object, reason: BlockFault, text: str) -> None:
 
 
 def left_out(raw: bytes, fault: str) -> bytes:
-    """What stands for `raw`, of which `fault` says why it does not count."""
+    """Return the short record archived in place of a rejected block: its digest and `fault`."""
     return _MARK + block_digest(raw) + fault.encode()
 
 
 def block_digest(raw: bytes) -> bytes:
-    """The digest of a block as it was published."""
+    """Return the SHA-256 of a block as it was published, also if `raw` is only its placeholder."""
     found = _FORM.fullmatch(raw) if raw.startswith(_MARK) else None
     return hashlib.sha256(raw).digest() if found is None else found[1]
 
 
 def why_left_out(raw: bytes) -> str | None:
-    """The fault of a block of which only its digest is left; None for all others."""
+    """Return the rejection reason in a rejected block's placeholder; None if `raw` is no placeholder."""
     found = _FORM.fullmatch(raw) if raw.startswith(_MARK) else None
     return None if found is None else found[2].decode()

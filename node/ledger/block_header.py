@@ -1,8 +1,4 @@
-"""The signed header of a block, alone: a short proof of what an SP said, without the entries.
-
-signed_header(raw) -> bytes                 the COSE_Sign1 structure at the head of a block
-(node.ledger.block) open_header(signed, keys) -> (Header, key)  what it says, and the key that signed it
-"""
+"""A block's signed header (COSE_Sign1): a short proof of what an SP published, without the entries."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -19,7 +15,7 @@ _FIELDS = (int, bytes, str, int, int, int, bytes)  # the version, and what Heade
 
 @dataclass(frozen=True, slots=True)
 class Header:
-    """What the author of a block signed. time: microseconds since 1970. digest: over `count` entries."""
+    """The fields that a block's author signs. time: microseconds since 1970. digest: of `count` entries."""
 
     network: bytes
     sp: str
@@ -30,7 +26,7 @@ class Header:
 
 
 def signed_header(raw: bytes) -> bytes:
-    """The signed header of the block in `raw`, else BlockInvalidError."""
+    """Extract the signed header from an encoded block. Raises BlockInvalidError."""
     try:
         signed, *_ = cbor.decode_byte_strings(raw)
     except ValueError as error:
@@ -39,7 +35,7 @@ def signed_header(raw: bytes) -> bytes:
 
 
 def claimed_time(start: bytes) -> int:
-    """The author's time in a block that was checked before, of which the first bytes are enough."""
+    """Return the author's timestamp, in microseconds, from the first bytes of a verified block."""
     _, start = cbor.without_head(start)
     length, start = cbor.without_head(start)
     _, _, payload, _ = cbor.as_record(cbor.decode(start[:length]), bytes, dict, bytes, bytes)
@@ -47,7 +43,7 @@ def claimed_time(start: bytes) -> int:
 
 
 def open_header(signed: bytes, keys: Iterable[Ed25519PublicKey]) -> tuple[Header, Ed25519PublicKey]:
-    """The header, and which of `keys` signed it, else BlockInvalidError."""
+    """Verify a signed block header; return it and which of `keys` signed it. Raises BlockInvalidError."""
     try:
         protected, unprotected, payload, signature = cbor.as_record(
             cbor.decode(signed), bytes, dict, bytes, bytes

@@ -1,23 +1,13 @@
-"""A checkpoint: what one node says of the ledger at one size, in the form of C2SP tlog-checkpoint.
+"""Checkpoints: a node's signed statement of the ledger's root at one size (C2SP tlog-checkpoint).
 
-    sign_checkpoint(checkpoint, sp, key, time) -> bytes     a note with the cosignature of one node
-    parse_checkpoint(raw) -> (Checkpoint, signatures)       checks the form alone
-    member_cosigned_at(checkpoint, signature, key)          checks one signature
-    merge_checkpoints(notes) -> bytes                       one note with the cosignatures of several
+The text holds the origin, the size, the Merkle root and a digest of the contracts' state. By cosigning it
+(C2SP tlog-cosignature) a node states that its ledger, from the first entry, has this root at this size and
+led to this state. The same text from several nodes is one checkpoint.
 
-The text of the note is the origin, the size, the root and a line with the digest of the contracts' state. Who
-cosigns it (C2SP tlog-cosignature) says: the ledger that I have kept, from its first entry, has this root at
-this size, and what I made of it this state. The same text from several nodes is one checkpoint.
-
-Signed notes, C2SP signed-note, are a text and lines of signatures under it, for people and programs:
-
-    encode_note(note) -> bytes                  decode_note(raw) -> Note
-    cosign(text, name, key, time)               cosigned_at(text, signature, key) -> time
-    sign_text(text, name, key)                  check_signed(text, signature, key)
-
-A key has a name, and in a line of a signature an id of four bytes that finds it again and proves nothing. Two
-types of signatures: Ed25519 over the text, and Ed25519 over the time and the text (C2SP tlog-cosignature,
-cosignature/v1). One note has one byte form here: what is not in it is refused.
+A checkpoint is carried in a signed note (C2SP signed-note): a text followed by signature lines. Each line has
+a key's name and a four-byte id, which only locates the key and proves nothing. A signature is Ed25519, either
+over the text or over the time and the text (cosignature/v1). Each note has exactly one valid encoding; any
+other is rejected.
 """
 
 import base64
@@ -50,11 +40,11 @@ _TEXT = re.compile(r"([^\n]+)\n(0|[1-9][0-9]{0,18})\n([^\n]+)\nstate ([^\n]+)\n"
 
 
 class NoteInvalidError(ValueError):
-    """The bytes are no note in its one form, or a line is no signature by that key; the text says why."""
+    """A C2SP signed note is malformed, or one of its signatures does not verify."""
 
 
 class SignatureKind(IntEnum):
-    """What a key signs. The numbers are those of signed-note."""
+    """The signature types of C2SP signed notes, with that standard's numbers."""
 
     TEXT = 0x01  # the text
     COSIGNATURE = 0x04  # the time and the text
@@ -62,7 +52,10 @@ class SignatureKind(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class NoteSignature:
-    """A line under a note. key_id: 4 bytes. signature: 64 bytes, with 8 of the time before if cosigned."""
+    """A signature line of a signed note.
+
+    key_id: 4 bytes. signature: 64 bytes, after 8 of time if cosigned.
+    """
 
     name: str
     key_id: bytes
@@ -70,7 +63,7 @@ class NoteSignature:
 
     @property
     def time(self) -> int | None:
-        """When it was cosigned, seconds since 1970; None where it is no cosignature."""
+        """The time of a cosignature in seconds since 1970; None for a plain signature."""
         if len(self.signature) != _COSIGNATURE_BYTES:
             return None
         return int.from_bytes(self.signature[:_TIME_BYTES])
@@ -78,7 +71,7 @@ class NoteSignature:
 
 @dataclass(frozen=True, slots=True)
 class Note:
-    """A text, which ends in a newline, and its signatures, checked by nobody yet."""
+    """A C2SP signed note: a text that ends in a newline, and its signatures, not yet verified."""
 
     text: str
     signatures: tuple[NoteSignature, ...]
@@ -86,7 +79,7 @@ class Note:
 
 @dataclass(frozen=True, slots=True)
 class VerifierKey:
-    """A public key under its name. As text it is what signed-note calls a vkey: name+id+key."""
+    """A named public key that verifies signed notes. Its text form is a C2SP vkey: name+id+key."""
 
     name: str
     kind: SignatureKind
@@ -94,19 +87,19 @@ class VerifierKey:
 
     @property
     def id(self) -> bytes:
-        """The id of this key under this name, 4 bytes."""
+        """The 4-byte id derived from the key and its name."""
         named = self.name.encode() + b"\n" + bytes([self.kind]) + self.public.public_bytes_raw()
         return hashlib.sha256(named).digest()[:_KEY_ID_BYTES]
 
     @property
     def text(self) -> str:
-        """The key as text, for `verifier_key`."""
+        """The key in vkey form, which `verifier_key` parses."""
         key = base64.b64encode(bytes([self.kind]) + self.public.public_bytes_raw()).decode()
         return f"{self.name}+{self.id.hex()}+{key}"
 
 
 def verifier_key(text: str) -> VerifierKey:
-    """The key that `VerifierKey.text` wrote, else NoteInvalidError."""
+    """Parse a public key in C2SP vkey form, name+id+key. Raises NoteInvalidError."""
     name, _, rest = text.partition("+")
     id_, _, encoded = rest.partition("+")
     check_name(name)
@@ -120,7 +113,7 @@ def verifier_key(text: str) -> VerifierKey:
 
 
 def check_name(name: str) -> None:
-    """Raise NoteInvalidError where `name` cannot be the name of a key."""
+    """Raise NoteInvalidError if `name` is not a valid key name in a signed note."""
     if not 1 <= len(name) <= NAME_CHARACTERS_MAX:
         raise NoteInvalidError(f"the name of a key has 1 to {NAME_CHARACTERS_MAX} characters")
     if "+" in name or any(letter.isspace() or letter < " " for letter in name):
@@ -128,7 +121,7 @@ def check_name(name: str) -> None:
 
 
 def encode_note(note: Note) -> bytes:
-    """The byte form of `note`, within the limits, else NoteInvalidError."""
+    """Encode a signed note. Raises NoteInvalidError if it exceeds a limit."""
     _check_text(note.text)
     if not 1 <= len(note.signatures) <= SIGNATURES_MAX:
         raise NoteInvalidError(f"a note has 1 to {SIGNATURES_MAX} signatures")
@@ -139,7 +132,7 @@ def encode_note(note: Note) -> bytes:
 
 
 def decode_note(raw: bytes) -> Note:
-    """The note in `raw`; NoteInvalidError where it is not in its one byte form or breaks a limit."""
+    """Parse a signed note without verifying it. Raises NoteInvalidError if malformed or over a limit."""
     if len(raw) > NOTE_BYTES_MAX:
         raise NoteInvalidError(f"a note has at most {NOTE_BYTES_MAX} bytes")
     try:
@@ -155,26 +148,26 @@ def decode_note(raw: bytes) -> Note:
 
 
 def sign_text(text: str, name: str, key: Ed25519PrivateKey) -> NoteSignature:
-    """The signature over `text` by the key of this name."""
+    """Sign a note's text with `key`, under the key name `name`."""
     named = VerifierKey(name, SignatureKind.TEXT, key.public_key())
     return NoteSignature(name, named.id, key.sign(text.encode()))
 
 
 def check_signed(text: str, signature: NoteSignature, key: VerifierKey) -> None:
-    """Raise NoteInvalidError unless `key`, of the kind TEXT, made this signature over `text`."""
+    """Raise NoteInvalidError unless `signature` is a plain signature of `text` by `key`."""
     _check_key(signature, key, SignatureKind.TEXT, _ED25519_BYTES)
     _check_bytes(key, signature.signature, text.encode())
 
 
 def cosign(text: str, name: str, key: Ed25519PrivateKey, time: int) -> NoteSignature:
-    """The cosignature over `text` at `time`, in seconds since 1970, by the key of this name."""
+    """Sign a note's text together with `time`, in seconds since 1970, under the key name `name`."""
     named = VerifierKey(name, SignatureKind.COSIGNATURE, key.public_key())
     signature = key.sign(_cosigned(text, time))
     return NoteSignature(name, named.id, time.to_bytes(_TIME_BYTES) + signature)
 
 
 def cosigned_at(text: str, signature: NoteSignature, key: VerifierKey) -> int:
-    """When `key`, of the kind COSIGNATURE, cosigned `text`, else NoteInvalidError."""
+    """Verify a cosignature of `text` and return its time in seconds since 1970. Raises NoteInvalidError."""
     _check_key(signature, key, SignatureKind.COSIGNATURE, _COSIGNATURE_BYTES)
     time = int.from_bytes(signature.signature[:_TIME_BYTES])
     if time > TIME_MAX:
@@ -184,7 +177,7 @@ def cosigned_at(text: str, signature: NoteSignature, key: VerifierKey) -> int:
 
 
 def from_base64(text: str) -> bytes:
-    """The bytes in `text`: RFC 4648, section 4, in the one form that has no loose bits."""
+    """Decode canonical base64 (RFC 4648, section 4), without stray bits. Raises NoteInvalidError."""
     try:
         raw = base64.b64decode(text, validate=True)
     except (binascii.Error, ValueError) as error:
@@ -218,7 +211,7 @@ def _signature(line: str) -> NoteSignature:
 
 
 def _cosigned(text: str, time: int) -> bytes:
-    """What is signed by a cosignature."""
+    """Return the bytes that a cosignature signs."""
     assert 0 <= time <= TIME_MAX
     return f"cosignature/v1\ntime {time}\n{text}".encode()
 
@@ -240,7 +233,7 @@ def _check_bytes(key: VerifierKey, signature: bytes, signed: bytes) -> None:
 
 
 class CheckpointInvalidError(ValueError):
-    """The bytes are no checkpoint, or not one of whom they name; the text says why."""
+    """A ledger checkpoint is malformed, or was not signed by the member that it names."""
 
     def __init__(self, text: str) -> None:
         super().__init__(f"checkpoint refused: {text}")
@@ -248,7 +241,7 @@ class CheckpointInvalidError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Checkpoint:
-    """The ledger at one size. origin: of which network. root: of the tree. state: a digest. 32 bytes each."""
+    """The ledger at one size. origin: the network. root, state: 32-byte hashes of the tree and the state."""
 
     origin: str
     size: int
@@ -257,32 +250,32 @@ class Checkpoint:
 
     @property
     def text(self) -> str:
-        """What is signed."""
+        """The checkpoint as the text that members sign."""
         root, state = (base64.b64encode(hash_).decode() for hash_ in (self.root, self.state))
         return f"{self.origin}\n{self.size}\n{root}\nstate {state}\n"
 
 
 def network_origin(name: str, network: bytes) -> str:
-    """The origin of a network's checkpoints: its name, for people, and enough of its id to tell it apart."""
+    """Return the origin line of a network's checkpoints: its name and a prefix of its id."""
     return f"yakujo/{_UNSAFE.sub('-', name)}/{network.hex()[:16]}"
 
 
 def member_key(origin: str, sp: str, public: Ed25519PublicKey) -> VerifierKey:
-    """The key by which a member cosigns; its `text` is what public tools take as a witness's vkey."""
+    """Return the named key that verifies a member's cosignatures. Its `text` is a witness vkey."""
     return VerifierKey(f"{origin}/{sp}", SignatureKind.COSIGNATURE, public)
 
 
 def sign_checkpoint(checkpoint: Checkpoint, sp: str, key: Ed25519PrivateKey, time: int) -> bytes:
-    """The note by which `sp` says so at `time`, in seconds since 1970."""
+    """Return a signed note in which `sp` cosigns a checkpoint at `time`, in seconds since 1970."""
     _check(checkpoint)
     name = member_key(checkpoint.origin, sp, key.public_key()).name
     return encode_note(Note(checkpoint.text, (cosign(checkpoint.text, name, key, time),)))
 
 
 def parse_checkpoint(raw: bytes) -> tuple[Checkpoint, tuple[NoteSignature, ...]]:
-    """The checkpoint in `raw` and its cosignatures, checked by nobody yet, else CheckpointInvalidError.
+    """Parse a checkpoint and its cosignatures without verifying them. Raises CheckpointInvalidError.
 
-    All lines must be cosignatures in ascending order, one for each key: one set of them has one byte form.
+    The lines must be cosignatures in ascending order, one per key, so that each set has one encoding.
     """
     try:
         note = decode_note(raw)
@@ -299,7 +292,7 @@ def parse_checkpoint(raw: bytes) -> tuple[Checkpoint, tuple[NoteSignature, ...]]
 def member_cosigned_at(
     checkpoint: Checkpoint, signature: NoteSignature, sp: str, public: Ed25519PublicKey
 ) -> int:
-    """When `sp` cosigned it with this key, in seconds since 1970, else CheckpointInvalidError."""
+    """Verify `sp`'s cosignature; return its time in seconds since 1970. Raises CheckpointInvalidError."""
     try:
         return cosigned_at(checkpoint.text, signature, member_key(checkpoint.origin, sp, public))
     except NoteInvalidError as error:
@@ -307,7 +300,7 @@ def member_cosigned_at(
 
 
 def cosigner(checkpoint: Checkpoint, signature: NoteSignature) -> str:
-    """The SP that a line names, else CheckpointInvalidError."""
+    """Return the name of the SP in a checkpoint's signature line. Raises CheckpointInvalidError."""
     origin, slash, sp = signature.name.rpartition("/")
     if (origin, slash) != (checkpoint.origin, "/"):
         raise CheckpointInvalidError(f"{signature.name} is not the name of a member of {checkpoint.origin}")
@@ -315,7 +308,7 @@ def cosigner(checkpoint: Checkpoint, signature: NoteSignature) -> str:
 
 
 def merge_checkpoints(notes: Iterable[bytes]) -> bytes:
-    """One note with all cosignatures of `notes`, which say the same; of one key, its latest."""
+    """Merge signed notes of the same checkpoint into one, keeping each key's latest cosignature."""
     parsed = [parse_checkpoint(raw) for raw in notes]
     checkpoints = {checkpoint for checkpoint, _ in parsed}
     if len(checkpoints) != 1:
@@ -344,7 +337,7 @@ def _check(checkpoint: Checkpoint) -> None:
 
 
 def _latest(signatures: Iterable[NoteSignature]) -> list[NoteSignature]:
-    """Of each key its latest cosignature: time stands first in it."""
+    """Return each key's latest cosignature. The time comes first in it, so byte order is time order."""
     ordered = sorted(signatures, key=lambda each: each.signature)
     return list({_key(each): each for each in ordered}.values())
 

@@ -1,9 +1,7 @@
-"""An entry: one record of the ledger, opaque to the block that carries it.
+"""Ledger entries: the records that blocks carry as opaque bytes.
 
-    encode_entry(entry) -> bytes            decode_entry(raw) -> Entry
-
-The byte form is a deterministic CBOR array [kind, …]. A kind that this version does not know still decodes,
-as an UnknownEntry, so that a node can keep it, count it and pass over it.
+An entry is encoded as a deterministic CBOR array [kind, …]. A kind that this release does not know decodes as
+an UnknownEntry, so that a node can store it, count it and skip it.
 """
 
 import datetime
@@ -44,7 +42,7 @@ _SEALED_RULE = (
 
 
 class EntryKind(IntEnum):
-    """What an entry is. Numbers are never used again for something else."""
+    """The type of a ledger entry. Numbers are never reused."""
 
     KEY = 1
     SEALED = 2
@@ -66,11 +64,11 @@ class EntryKind(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class KeyEntry:
-    """A day secret for those who may read that day of a relationship, one sealed box per reader.
+    """A ledger entry that distributes a relationship's day secret, encrypted once for each reader.
 
-    suite: the algorithms (node.sealing.sealing). key_id: the commitment to the secret and what it is for, 32
-    bytes; sealed entries name it. day: the business day. boxes: in no order that says anything. kind: KEY, or
-    OWN_KEY of what one institution alone is to read (node.sealing.own_secrets).
+    suite: the algorithms (node.sealing.sealing). key_id: a 32-byte commitment to the secret and its purpose,
+    named by encrypted entries. day: the business day. boxes: the ciphertexts, in random order. kind: KEY, or
+    OWN_KEY for a secret of a single institution (node.sealing.own_secrets).
     """
 
     suite: int
@@ -82,11 +80,10 @@ class KeyEntry:
 
 @dataclass(frozen=True, slots=True)
 class SealedEntry:
-    """One encrypted submission or attestation, or what people say beside them (node.casework).
+    """A ledger entry encrypted under a day secret, such as a submission, attestation or trade note.
 
-    Also a word about what stands (node.contracts.entry_judgements).
-
-    entry_id: 16 random bytes, of which its key is derived.
+    It may also be a statement on a trade's standing (node.contracts.entry_judgements). entry_id: 16 random
+    bytes from which the entry's key is derived.
     """
 
     suite: int
@@ -96,27 +93,27 @@ class SealedEntry:
     kind: EntryKind = EntryKind.SEALED
 
     def __reduce__(self) -> tuple[object, ...]:
-        """How it travels to a judge: a frozen dataclass with slots would take four times as long."""
+        """Pickle for a match worker, four times as fast as a frozen dataclass with slots would."""
         return SealedEntry, (self.suite, self.key_id, self.entry_id, self.box, self.kind)
 
 
 @dataclass(frozen=True, slots=True)
 class CheckpointEntry:
-    """A checkpoint of the SP in whose block it stands: a signed note (node.ledger.checkpoint)."""
+    """A ledger entry with a signed checkpoint by the block's author (node.ledger.checkpoint)."""
 
     note: bytes
 
 
 @dataclass(frozen=True, slots=True)
 class ActEntry:
-    """A public act, in the byte form of node.network.act."""
+    """A ledger entry with an unencrypted governance act, encoded by node.network.act."""
 
     act: bytes
 
 
 @dataclass(frozen=True, slots=True)
 class GrantEntry:
-    """A day secret for one more reader, who may be anybody; the box is like those of a key entry."""
+    """A ledger entry that gives an existing day secret to one more reader, such as an auditor."""
 
     suite: int
     key_id: bytes
@@ -126,14 +123,14 @@ class GrantEntry:
 
 @dataclass(frozen=True, slots=True)
 class RetireEntry:
-    """A day secret that nothing is to be sealed with any more."""
+    """A ledger entry that retires a day secret: nothing more may be encrypted with it."""
 
     key_id: bytes
 
 
 @dataclass(frozen=True, slots=True)
 class DayKeysEntry:
-    """An SP's public keys of consecutive days. delegation: its id (node.network.network_file), 16 bytes."""
+    """A ledger entry announcing an SP's public keys for consecutive days. delegation: its 16-byte id."""
 
     delegation: bytes
     first_day: datetime.date
@@ -142,15 +139,15 @@ class DayKeysEntry:
 
 @dataclass(frozen=True, slots=True)
 class TimeEntry:
-    """Nothing but the time of its block, which is what its SP has to say (node.register.ledger_time)."""
+    """An empty ledger entry, published only so that its block's timestamp advances ledger time."""
 
 
 @dataclass(frozen=True, slots=True)
 class DocumentEntry:
-    """A document of a relationship, encrypted, with its key for each reader (node.sealing.document).
+    """A ledger entry with a relationship's encrypted document, and its key for each reader.
 
-    document_id: 32 bytes, the commitment to the key and the document; acts name it. boxes: one per reader, in
-    no order that says anything. box: the document. The same may be put again for later readers.
+    document_id: a 32-byte commitment to key and document, named by governance acts. boxes: the key for each
+    reader, in random order. box: the document. It may be published again for later readers.
     """
 
     suite: int
@@ -161,9 +158,9 @@ class DocumentEntry:
 
 @dataclass(frozen=True, slots=True)
 class OriginEntry:
-    """From whom the messages in a block came, for its author alone (node.sealing.own_boxes).
+    """A ledger entry recording which clients sent a block's messages, readable only by its author.
 
-    day: whose keys open the boxes: one for each relationship and sender, in the order of their messages.
+    day: the day whose keys decrypt the boxes. boxes: one per relationship and sender, in message order.
     """
 
     suite: int
@@ -173,7 +170,7 @@ class OriginEntry:
 
 @dataclass(frozen=True, slots=True)
 class UnknownEntry:
-    """An entry of a later version: kept and counted as `raw`, not understood."""
+    """A ledger entry of a kind from a later release, stored and counted but not interpreted."""
 
     kind: int
     raw: bytes
@@ -185,18 +182,18 @@ Entry: TypeAlias = KnownEntry | UnknownEntry
 
 
 class EntryInvalidError(Exception):
-    """The bytes are no entry; the text says why. Nodes keep their place in the order and pass over them."""
+    """A ledger entry is malformed. It keeps its position on the ledger, and nodes skip it."""
 
 
 def encode_entry(entry: Entry) -> bytes:
-    """The byte form of `entry`, within the limits, else EntryInvalidError."""
+    """Encode a ledger entry as CBOR. Raises EntryInvalidError if it exceeds a limit."""
     raw = entry.raw if isinstance(entry, UnknownEntry) else cbor.encode(_record(entry))
     _require(len(raw) <= ENTRY_BYTES_MAX, _SIZE_RULE)
     return raw
 
 
 def _record(entry: KnownEntry) -> list[cbor.Item]:
-    """The array that says `entry`, checked."""
+    """Validate an entry and return its CBOR array."""
     match entry:
         case KeyEntry():
             _check_key(entry)
@@ -228,7 +225,7 @@ def _record(entry: KnownEntry) -> list[cbor.Item]:
 
 
 def decode_entry(raw: bytes) -> Entry:
-    """The entry in `raw`; EntryInvalidError where it is not in deterministic form or breaks a limit."""
+    """Decode a ledger entry. Raises EntryInvalidError if it is not deterministic CBOR or over a limit."""
     _require(len(raw) <= ENTRY_BYTES_MAX, _SIZE_RULE)
     try:
         item = cbor.decode(raw)

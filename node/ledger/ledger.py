@@ -1,15 +1,12 @@
-"""What a node asks of the engine that orders blocks, so that the engine can be another one.
+"""The interface of the ordering service, the engine that gives all nodes the blocks in one order.
 
-    await ledger.append(block, message_id) -> sequence      async for sequence, block in ledger.read(after)
+The engine is trusted only for the order: nodes verify each block, store their own copy, and stop at a gap.
+Production uses node.nats.jetstream; tests and simulations use tests/scenes/memory_ledger.py.
 
-The engine gives one order to all nodes, and nothing more is believed of it: nodes check each block, keep
-their own copy, and stop at a gap. node.nats.jetstream is the engine in production; one in memory with the
-same semantics, tests/scenes/memory_ledger.py, serves tests and simulations.
-
-    LedgerError
-    ├── LedgerUnavailableError   no answer in time: try the same again, nothing is lost by it
-    ├── LedgerGapError           the engine has forgotten blocks: stop applying
-    └── LedgerRefusedError       its settings would lose blocks: a person must mend them first
+LedgerError
+├── LedgerUnavailableError   no response in time: retrying is safe
+├── LedgerGapError           the engine has lost blocks: stop applying
+└── LedgerRefusedError       its settings could lose blocks: an operator must fix them
 """
 
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
@@ -21,17 +18,17 @@ from node.base.exit_codes import STOPPED, TRY_AGAIN
 
 
 class LedgerError(YakujoError):
-    """The engine did not do what was asked of it."""
+    """Base class of failures of the service that orders ledger blocks."""
 
 
 class LedgerUnavailableError(LedgerError):
-    """No answer, leader or connection. The block may or may not be ordered; append it again, the same."""
+    """The ordering service is unreachable. A block may or may not be ordered: append it again unchanged."""
 
     exit_code = TRY_AGAIN
 
 
 class LedgerGapError(LedgerError):
-    """The engine skips or has lost sequences that it had acknowledged."""
+    """The ordering service skipped or lost sequence numbers that it had acknowledged."""
 
     exit_code = STOPPED
 
@@ -46,7 +43,7 @@ class LedgerGapError(LedgerError):
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One thing about the engine's settings. text: what is wrong and what to do. refuse: too bad to run."""
+    """A problem in the ordering service's settings. text: with the remedy. refuse: the node must not run."""
 
     text: str
     refuse: bool = True
@@ -56,7 +53,7 @@ class Finding:
 
 
 class LedgerRefusedError(LedgerError):
-    """The engine's settings would let it lose or alter blocks. findings: every reason."""
+    """The ordering service's settings could lose or alter blocks. findings: every reason."""
 
     def __init__(self, findings: Sequence[Finding]) -> None:
         listed = "".join(f"\n- {finding}" for finding in findings)
@@ -71,34 +68,34 @@ class Ledger(Protocol):
     """An ordered, replicated list of blocks. Sequences count from 1, without gaps, alike at every node."""
 
     async def append(self, block: bytes, message_id: str, read: int | None = None) -> int:
-        """Put `block` at the end; its sequence, once a majority has it on disk, else LedgerUnavailableError.
+        """Append a block and return its sequence once a majority has it on disk.
 
-        message_id: the same for the same block. Appending again is harmless: the engine drops a copy that it
-        still remembers, and nodes pass over one that it does not. read: how far its author has read; the
-        first block that it appends is not taken where another one of its own stands after that.
+        Raises LedgerUnavailableError. message_id: the same for the same block. Retrying is safe: the engine
+        drops duplicates that it remembers, and nodes skip others. read: the last sequence that the author has
+        read; its first append fails if another of its blocks lies beyond that.
         """
         ...
 
     def read(self, after: int) -> AsyncGenerator[tuple[int, bytes], None]:
-        """The blocks after sequence `after` in order, then each new one as it comes; it never ends by itself.
+        """Yield sequence and bytes of each block after `after`, then wait for new ones forever.
 
-        Carries on through lost connections and changes of leader. Raises LedgerGapError where the next
-        sequence is not there. Close it (contextlib.aclosing) when done.
+        Survives lost connections and leader changes. Raises LedgerGapError if the next sequence is missing.
+        Close the generator (contextlib.aclosing) when done.
         """
         ...
 
     async def head(self) -> int:
-        """The last sequence, 0 if there is none, else LedgerUnavailableError."""
+        """Return the last block's sequence, or 0 if there is none. Raises LedgerUnavailableError."""
         ...
 
     async def ask(self, sp: str, question: bytes) -> bytes:
-        """What another member's node answers now, else LedgerUnavailableError. Nothing of it is ordered."""
+        """Send an off-ledger request to a member and return its response. Raises LedgerUnavailableError."""
         ...
 
     async def answer(self, sp: str, answerer: Answerer) -> None:
-        """Answer what other members' nodes ask `sp`, this node, until cancelled."""
+        """Respond to other members' off-ledger requests to this node, `sp`, until cancelled."""
         ...
 
     async def check(self) -> tuple[Finding, ...]:
-        """What is wrong with the settings of stream and server now; empty when all is well."""
+        """Return the problems in the current stream and server settings; empty if there are none."""
         ...

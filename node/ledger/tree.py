@@ -1,22 +1,10 @@
-"""The Merkle tree over the entries of the ledger, RFC 9162, section 2.1.
+"""The Merkle tree over the ledger's entries (RFC 9162, section 2.1), its proofs and its storage.
 
-Its hashes, and what proofs prove, without a store:
+The store holds the tree in tiles of 256 hashes, as in C2SP tlog-tiles. A tile of level 0 has leaf hashes; a
+hash in a tile of level L + 1 is the root of a full tile of level L. All but the last tile of a level are
+full. Functions that take a connection run in the caller's transaction.
 
-    entry_leaf(sp, number, index, entry) -> bytes               the leaf of one entry
-    root_of_inclusion(leaf, position, size, path) -> bytes      the root under which the leaf stands
-    consistent(old, new, old_root, new_root, path) -> bool      whether the new tree begins with the old one
-
-In a store it lies in tiles of 256 hashes like those of C2SP tlog-tiles. A tile of level 0 has leaf hashes;
-a hash in a tile of level L + 1 is the root of a full tile of level L. All but the last tile of a level are
-full. Each of these runs in the transaction of its caller:
-
-    append(connection, size, leaves) -> int                     after an entry was archived; the new size
-    root(connection, size) -> bytes                             of any size up to what is stored
-    inclusion_path(connection, position, size)                  for root_of_inclusion
-    consistency_path(connection, old, new)                      for consistent
-    subtree_hash(connection, height, number, size) -> bytes     to find where two trees part
-
-Hashes are the 32 raw bytes of SHA-256; sizes count entries, and so does a position, from 0.
+Hashes are the 32 raw bytes of SHA-256. Sizes count entries, and positions count them from 0.
 """
 
 import hashlib
@@ -49,26 +37,26 @@ _WRITE = (
 
 
 class PathInvalidError(ValueError):
-    """A path of hashes does not fit the sizes it is for; the text says how. It proves nothing."""
+    """A Merkle proof does not fit the tree sizes that it is for, so it proves nothing."""
 
 
 def entry_leaf(sp: str, number: int, index: int, entry: bytes) -> bytes:
-    """The leaf hash of an entry: where its SP put it is part of it. index: from 0, in block `number`."""
+    """Return an entry's Merkle leaf hash, which covers its SP, block `number` and `index` (from 0)."""
     return leaf_hash(cbor.encode([sp, number, index, entry]))
 
 
 def leaf_hash(data: bytes) -> bytes:
-    """The hash of a leaf."""
+    """Return the Merkle hash of a leaf."""
     return hashlib.sha256(_LEAF + data).digest()
 
 
 def node_hash(left: bytes, right: bytes) -> bytes:
-    """The hash of a node over its two children."""
+    """Return the Merkle hash of an inner node from its two children."""
     return hashlib.sha256(_NODE + left + right).digest()
 
 
 def row_hash(row: bytes) -> bytes:
-    """The root of a perfect subtree. row: its 2ⁿ hashes of one height, joined."""
+    """Return the root of a perfect Merkle subtree. row: its 2ⁿ hashes of one height, concatenated."""
     while len(row) > HASH_BYTES:
         pairs = range(0, len(row), 2 * HASH_BYTES)
         row = b"".join([hashlib.sha256(_NODE + row[at : at + 2 * HASH_BYTES]).digest() for at in pairs])
@@ -76,10 +64,10 @@ def row_hash(row: bytes) -> bytes:
 
 
 def root_of_inclusion(leaf: bytes, position: int, size: int, path: Sequence[bytes]) -> bytes:
-    """The root of the tree of `size` entries that has `leaf` at `position`, by RFC 9162, section 2.1.3.2.
+    """Compute the Merkle root that an inclusion proof leads to (RFC 9162, section 2.1.3.2).
 
-    path: the siblings on the way up, the leaf's own first. Raises PathInvalidError. Whether this is the root
-    that somebody signed is the caller's to compare.
+    path: the sibling hashes, from the leaf upwards. Raises PathInvalidError. The caller must compare the
+    result with a signed root.
     """
     if not 0 <= position < size:
         raise PathInvalidError(f"position {position} is not in a tree of {size} entries")
@@ -93,9 +81,9 @@ def root_of_inclusion(leaf: bytes, position: int, size: int, path: Sequence[byte
 
 
 def consistent(old: int, new: int, old_root: bytes, new_root: bytes, path: Sequence[bytes]) -> bool:
-    """Whether the tree of `new` entries begins with the tree of `old` ones, by RFC 9162, section 2.1.4.2.
+    """Return whether the tree of size `new` extends that of size `old` (RFC 9162, section 2.1.4.2).
 
-    Every tree begins with the empty one, and with itself; the path is empty then. Raises PathInvalidError.
+    Every tree extends the empty tree and itself; the path is then empty. Raises PathInvalidError.
     """
     if not 0 <= old <= new:
         raise PathInvalidError(f"a tree of {new} entries does not begin with one of {old}")
@@ -134,7 +122,7 @@ def _check_path(path: Sequence[bytes], length: int) -> None:
 
 
 class TreeDamagedError(YakujoError):
-    """The tree in the store lacks hashes that it should have; the message says what to do."""
+    """The Merkle tree in the store lacks hashes, so the store must be restored."""
 
     def __init__(self, level: int, number: int) -> None:
         super().__init__(
@@ -144,14 +132,14 @@ class TreeDamagedError(YakujoError):
 
 
 def memory_tree() -> sqlite3.Connection:
-    """An empty tree that lies in memory alone, to compare a stored one with. To be closed by the caller."""
+    """Create an empty in-memory Merkle tree, to compare with a stored one. The caller closes it."""
     connection = sqlite3.connect(":memory:", isolation_level=None, check_same_thread=False)
     connection.execute(TILE_TABLE)
     return connection
 
 
 def append(connection: sqlite3.Connection, size: int, leaves: Sequence[bytes]) -> int:
-    """Put leaf hashes behind the `size` that are there; the new size. Writes the last tiles anew."""
+    """Append leaf hashes to the stored Merkle tree of `size` entries, and return the new size."""
     level, before, hashes = 0, size, leaves
     while hashes:
         hashes = _extend(connection, level, before, hashes)
@@ -160,12 +148,12 @@ def append(connection: sqlite3.Connection, size: int, leaves: Sequence[bytes]) -
 
 
 def root(connection: sqlite3.Connection, size: int) -> bytes:
-    """The root of the tree of the first `size` entries."""
+    """Return the Merkle root over the first `size` ledger entries."""
     return _Reader(connection).span(0, size) if size else EMPTY_ROOT
 
 
 def inclusion_path(connection: sqlite3.Connection, position: int, size: int) -> tuple[bytes, ...]:
-    """The siblings from the leaf at `position` up to the root of `size` (RFC 9162, section 2.1.3.1)."""
+    """Return the inclusion proof of `position` in the tree of `size` entries (RFC 9162, 2.1.3.1)."""
     assert 0 <= position < size
     reader, start, end, path = _Reader(connection), 0, size, []
     while end - start > 1:
@@ -180,7 +168,7 @@ def inclusion_path(connection: sqlite3.Connection, position: int, size: int) -> 
 
 
 def consistency_path(connection: sqlite3.Connection, old: int, new: int) -> tuple[bytes, ...]:
-    """What shows that the tree of `new` begins with that of `old` (RFC 9162, section 2.1.4.1)."""
+    """Return the proof that the tree of size `new` extends that of size `old` (RFC 9162, 2.1.4.1)."""
     assert 0 <= old <= new
     if old in (0, new):
         return ()
@@ -199,10 +187,10 @@ def consistency_path(connection: sqlite3.Connection, old: int, new: int) -> tupl
 
 
 def subtree_hash(connection: sqlite3.Connection, height: int, number: int, size: int) -> bytes:
-    """The hash of one node of the tree of `size`: over its entries number · 2^height up to the next such.
+    """Return the hash of the subtree over 2^height entries from number · 2^height, cut off at `size`.
 
-    Where the tree ends before, over those that there are. Two trees of one size with unequal roots part below
-    the first child whose hashes differ: height by height, from (size - 1).bit_length() down to 0.
+    To find where two trees of one size diverge, follow the first differing child from height (size -
+    1).bit_length() down to 0.
     """
     start = number << height
     assert 0 <= start < size

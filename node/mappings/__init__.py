@@ -1,1 +1,1 @@
-"""What people need to write a mapping: a draft from a sample, a trial of it, its mistakes, its examples."""
+"""Tools for mapping authors: draft a mapping from a sample, try it, check it and test its examples."""

@@ -1,4 +1,4 @@
-"""Codes in a client's own words: whether a record is new, corrects or cancels, and who buys."""
+"""Infer a client's codes for new, amend and cancel, and for buy and sell, from a sample."""
 
 from dataclasses import dataclass
 
@@ -28,7 +28,7 @@ _FIX = {"1": "buy", "2": "sell"}
 
 @dataclass(frozen=True, slots=True)
 class Actions:
-    """The codes of what a record does; those that the sample lacks are what usually goes with the others."""
+    """A client's codes for new, amend and cancel; the usual codes fill in for those the sample lacks."""
 
     new: list[str]
     amend: list[str]
@@ -36,9 +36,9 @@ class Actions:
 
 
 def actions_in(column: Column | None) -> Actions:
-    """The codes in a column, as the client explains them, or by the family that has most of them.
+    """Classify a column's codes by the client's legend, or else by the best-fitting known set of codes.
 
-    What is in none counts as new, unless its word begins otherwise: "Cancelled" beside "New".
+    Any other code counts as new, unless it begins like a word for amend or cancel: "Cancelled".
     """
     seen = list(dict.fromkeys(column.values)) if column else []
     if column and column.codes:
@@ -67,12 +67,12 @@ def _is_amended(text: str) -> bool:
 
 
 def cased(code: str, like: str) -> str:
-    """A code in capitals as another one is written: "Cancel" beside "New"."""
+    """Return an upper-case code in the letter case of `like`: "Cancel" beside "New"."""
     return code.lower() if like.islower() else code.capitalize() if like.istitle() and len(like) > 1 else code
 
 
 def codes_of_sides(column: Column | None) -> dict[str, str]:
-    """The codes for buy and sell in a column, with the other of a pair where the sample has one alone."""
+    """Map a column's codes to "buy" and "sell", adding the opposite code if the sample has only one."""
     seen = dict.fromkeys(value for value in column.values if value) if column else {}
     said = {code: word.upper() for code, word in column.codes.items()} if column else {}
     told = {code: "buy" if word in BUY else "sell" for code, word in said.items() if word in (*BUY, *SELL)}

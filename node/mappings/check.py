@@ -1,4 +1,4 @@
-"""`yakujo map check`: all that is wrong with a mapping file, also between its rules and its layout."""
+"""`yakujo map check`: find all errors in a mapping file, including conflicts between rules and layout."""
 
 from collections.abc import Iterable, Iterator
 from pathlib import Path
@@ -15,7 +15,7 @@ from node.mappings.chosen import path_of, with_codecs
 from node.setup.shipped import shared_folder
 
 FILL_IN = "FILL IN"
-"""Stands in a draft at what no sample says."""
+"""The placeholder in a draft for a value that the sample does not give."""
 ROWS = "rows"
 SUM, SIDE_OF_QUANTITY = "sum", "side_of_quantity"
 """Converters that may take a column of all rows."""
@@ -23,9 +23,9 @@ SUM, SIDE_OF_QUANTITY = "sum", "side_of_quantity"
 
 
 class Fault(PrintedModel):
-    """A mistake in a file. rule: the native place of the rule; empty where it is about the whole file.
+    """An error in a mapping file. rule: the rule's native path; empty for the whole file.
 
-    is_open: it is no mistake, but something that a person has yet to fill in.
+    is_open: not an error, but a placeholder that a person must still fill in.
     """
 
     file: str
@@ -36,7 +36,7 @@ class Fault(PrintedModel):
 
 
 def faults_in(given: str) -> list[Fault]:
-    """All that is wrong with one mapping, by the lines of its file; what is open last."""
+    """List a mapping file's errors in line order, followed by its unfilled placeholders."""
     path = path_of(given)
     try:
         mapping, found = checked_mapping(path, shared_folder("mappings"))
@@ -56,7 +56,7 @@ def faults_in(given: str) -> list[Fault]:
 
 
 def _in_layout(mapping: MappingFile) -> Iterator[Mistake]:
-    """What is wrong with the layout, and rules about places that it does not have."""
+    """Yield the layout's errors, and the rules that name fields which it lacks."""
     if mapping.format not in FORMATS:
         meant = close_to(mapping.format, FORMATS)
         yield Mistake(
@@ -127,7 +127,7 @@ def _to(rule: FieldRule) -> str:
 
 
 def _fault(at: str, known: frozenset[str], inside: frozenset[str]) -> str:
-    """What is wrong with a native place; empty where it is there."""
+    """Return the error in a native path; empty if the path exists."""
     if at in known or at.startswith((HERE, PARENT)) or at == FILL_IN:
         return ""
     if at in inside:

@@ -1,4 +1,4 @@
-"""A mapping together with the codec of its format: as a client's file has them, or by the mapping alone."""
+"""Select and load a mapping with its codec: by name, from a client's file, or to fit a sample."""
 
 import tomllib
 from collections.abc import Iterator
@@ -18,14 +18,14 @@ from node.setup.shipped import shared_folder
 
 
 class NoMappingError(YakujoError):
-    """No mapping can be tried with a file; the text says what to give."""
+    """No usable mapping was found; the text says what to supply."""
 
 
 @dataclass(frozen=True, slots=True)
 class ChosenMapping:
-    """A mapping with the codec for its message. name: "fix44/AS", or the path of a file.
+    """A mapping with the codec for its message. name: "fix44/AS", or a file path.
 
-    settings: of the format, of which a mapping does not say all.
+    settings: the format's settings, which a mapping does not fully determine.
     """
 
     name: str
@@ -34,12 +34,12 @@ class ChosenMapping:
     codec: Format
 
     def decode(self, raw: bytes) -> tuple[Decoded, ...]:
-        """The native messages in `raw`."""
+        """Decode `raw` into native messages."""
         return self.codec.decode(raw)
 
 
 def chosen(given: str, raw: bytes = b"") -> ChosenMapping:
-    """The mapping in a file, or the shipped one of that name. raw: a sample, for what its format leaves open.
+    """Load a mapping by path or shipped name. raw: a sample, to choose the best format settings.
 
     Raises MappingError, NoMappingError.
     """
@@ -52,7 +52,7 @@ def chosen(given: str, raw: bytes = b"") -> ChosenMapping:
 
 
 def path_of(given: str) -> Path:
-    """The file that `given` means: a path, or the name of a shipped mapping. Raises NoMappingError."""
+    """Resolve a path or a shipped mapping's name to its file. Raises NoMappingError."""
     shipped = shared_folder("mappings") / f"{given.removesuffix('.toml')}.toml"
     path = Path(given)
     if path.is_file() or not shipped.is_file():
@@ -66,7 +66,7 @@ def path_of(given: str) -> Path:
 
 
 def with_codecs(name: str, mapping: MappingFile) -> Iterator[ChosenMapping]:
-    """The mapping with each of the settings that shipped clients have for its format, as far as they fit."""
+    """Yield the mapping with each compatible variant of its format's settings among shipped clients."""
     if mapping.format not in FORMATS:
         raise MappingError(f"{name}: format: there is no {mapping.format!r}; there are {', '.join(FORMATS)}")
     for settings in _known_settings(mapping.format):
@@ -77,7 +77,7 @@ def with_codecs(name: str, mapping: MappingFile) -> Iterator[ChosenMapping]:
 
 
 def codec_of(mapping: MappingFile, settings: FormatSettings, name: str) -> Format:
-    """The codec for what a mapping reads or writes. Raises MappingError."""
+    """Build the codec for a mapping's message and layout. Raises MappingError."""
     try:
         return settings.codec(mapping.message, mapping.layout)
     except (YakujoError, ValueError) as error:
@@ -85,12 +85,12 @@ def codec_of(mapping: MappingFile, settings: FormatSettings, name: str) -> Forma
 
 
 def faults(messages: tuple[Decoded, ...]) -> int:
-    """How many problems a format finds in messages."""
+    """Count the problems and objections that decoding found in the messages."""
     return sum(len(one.problems) + len(one.objections) for one in messages)
 
 
 def of_client(given: str, folder: Path) -> dict[str, ChosenMapping]:
-    """What a client sends, by native type, with the mapping that reads each.
+    """Load the mappings that read a client's messages, by native type.
 
     given: the path of the client's file, or the client's name in the node's `folder`.
     """
@@ -118,7 +118,7 @@ def of_client(given: str, folder: Path) -> dict[str, ChosenMapping]:
 
 
 def shipped() -> Iterator[ChosenMapping]:
-    """Every shipped mapping that reads something."""
+    """Yield every shipped inbound mapping."""
     for path in sorted(shared_folder("mappings").glob("*/*.toml")):
         mapping = _loaded(path)
         if mapping.says:
@@ -126,10 +126,10 @@ def shipped() -> Iterator[ChosenMapping]:
 
 
 def fitting(raw: bytes) -> dict[str, ChosenMapping]:
-    """The shipped mappings that read the messages in `raw`, by native type; empty where none does.
+    """Find the shipped mappings that read the messages in `raw`, by native type; empty if none does.
 
-    Of several for one type, the one that understands most. Where no message is sound, one that knows its
-    fields says what is wrong.
+    For each type, the mapping that understands most wins. If no message is valid, a mapping that knows its
+    fields is chosen, so that it can report the problems.
     """
     return _fitting(raw, with_problems=False) or _fitting(raw, with_problems=True)
 

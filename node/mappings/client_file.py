@@ -1,4 +1,4 @@
-"""A client's file as tools get it: as sent, from the log of an engine, or a FIX message as text."""
+"""Read a client's sample file: as sent, as a FIX engine's log, or as a FIX message in text."""
 
 from pathlib import Path
 
@@ -14,7 +14,7 @@ _TYPE, _BAR, _SOH = b"35=", b"|", b"\x01"
 
 
 def client_bytes(path: Path) -> bytes:
-    """The bytes that a client sent; of a log, those of its business messages. Raises YakujoError, OSError."""
+    """Return a sample's bytes; for a log, only its business messages. Raises YakujoError, OSError."""
     if path.stat().st_size > BYTES_MAX:
         raise YakujoError(f"{path} has more than {BYTES_MAX:,} bytes: give a part of it")
     raw = path.read_bytes()

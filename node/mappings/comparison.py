@@ -1,4 +1,4 @@
-"""Two trees of values, and where they differ."""
+"""Find the differences between two trees of values."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -7,7 +7,7 @@ from node.base.printed import PrintedModel
 
 
 class ChangedValue(PrintedModel):
-    """A value that was another before. place: "messages/0/terms/side". Empty: there was none, or is none."""
+    """A value that differs between two trees. place: "messages/0/terms/side". Empty means absent."""
 
     place: str
     before: str
@@ -15,7 +15,7 @@ class ChangedValue(PrintedModel):
 
 
 def changes(before: Any, after: Any) -> tuple[ChangedValue, ...]:
-    """Every place at which two trees have different texts, in the order of the first."""
+    """Return every path at which two trees have different values, in the order of the first tree."""
     old, new = dict(leaves(before)), dict(leaves(after))
     places = dict.fromkeys((*old, *new))
     return tuple(
@@ -26,7 +26,7 @@ def changes(before: Any, after: Any) -> tuple[ChangedValue, ...]:
 
 
 def leaves(value: Any, place: str = "") -> Iterator[tuple[str, str]]:
-    """The texts, numbers and empty lists of a tree with their places."""
+    """Yield (path, text) for each scalar and each empty container in a tree."""
     inner = value.items() if isinstance(value, Mapping) else enumerate(value) if _is_list(value) else ()
     if not value and isinstance(value, Mapping | list | tuple):
         yield place, "nothing"

@@ -1,4 +1,4 @@
-"""`yakujo map diff`: what another mapping changes, in its rules and in what is read and written with it."""
+"""`yakujo map diff`: compare two mappings by their rules and by what they read and write."""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -16,14 +16,14 @@ _REJECTED = "rejected"
 
 
 class FileDifference(PrintedModel):
-    """What changes for one file. A message goes by its reference, with a number if several have it."""
+    """The changes in one file's result. Messages are keyed by reference, numbered if it repeats."""
 
     file: str
     changes: tuple[ChangedValue, ...]
 
 
 class MappingDifference(PrintedModel):
-    """rules: settings that differ, by their rules. files: those that are read or written otherwise."""
+    """The result of `map diff`. rules: changed settings. files: those read or written differently."""
 
     rules: tuple[ChangedValue, ...]
     files: tuple[FileDifference, ...]
@@ -31,7 +31,7 @@ class MappingDifference(PrintedModel):
 
 
 def difference(old: ChosenMapping, new: ChosenMapping, files: Sequence[Path]) -> MappingDifference:
-    """What changes from one mapping to another. files: of the client, or canonical objects as JSON."""
+    """Compare two mappings. files: client files, or canonical objects as JSON, to run through both."""
     before, after = dict(_settings(old.mapping)), dict(_settings(new.mapping))
     for here, there in ((before, after), (after, before)):
         here |= {name: "has this rule" for name in here if name not in there}
@@ -43,7 +43,7 @@ def difference(old: ChosenMapping, new: ChosenMapping, files: Sequence[Path]) ->
 
 
 def files_of(*examples: Path) -> list[Path]:
-    """What goes in, in every example of some folders."""
+    """List the input files of all examples in these folders."""
     patterns = (MESSAGE_FILE, OBJECT)
     return sorted(file for folder in examples for each in patterns for file in folder.glob(f"*/{each}"))
 
@@ -64,7 +64,7 @@ def _in_file(old: ChosenMapping, new: ChosenMapping, file: Path) -> tuple[Change
 
 
 def _by_reference(messages: Sequence[dict[str, Any]]) -> dict[str, Any]:
-    """What messages say, or their problems, by their references."""
+    """Index the messages' contents, or their problems, by reference."""
     seen = Counter[str]()
     found = {}
     for message in messages:

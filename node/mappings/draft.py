@@ -1,4 +1,4 @@
-"""A first mapping for a client's own layout, from a sample: what is known, what is guessed, what is open."""
+"""Draft a mapping for a client's own layout from a sample, marking guesses and placeholders."""
 
 import re
 from collections import Counter
@@ -59,15 +59,15 @@ _JOINED = {
     "told_by_meaning": "rows without a number that are alike in group_by are one trade",
     "told_by_sign": "sales and purchases are never one trade",
 }
-"""Why the rows of a table are joined so."""
+"""The comment for each layout setting that joins rows into trades."""
 
 
 CHECK = "CHECK"
-"""Begins the remark at a guess that may be wrong."""
+"""The prefix of the comment on a guess that may be wrong."""
 
 
 class Unsure(PrintedModel):
-    """A field of the client that may mean something else than the draft takes it for."""
+    """A doubtful guess in a draft mapping. at: the client's field. to: its guessed canonical path."""
 
     at: str
     to: str
@@ -76,14 +76,14 @@ class Unsure(PrintedModel):
 
 @dataclass(frozen=True, slots=True)
 class Answers:
-    """The mappings beside it that write what the client hears."""
+    """The names of the mappings that write a client's answers and rejections."""
 
     answer: tuple[str, ...]
     refusal: tuple[str, ...]
 
 
 class MappingDraft:
-    """A mapping for a sketched sample. role: of the client; None where its fields are to tell."""
+    """A mapping drafted from a sample's columns. role: the client's; None to infer it from the fields."""
 
     def __init__(self, sketch: Sketch, form: str, message: str, role: Role | None, answers: Answers) -> None:
         if sketch.groups:
@@ -111,7 +111,7 @@ class MappingDraft:
         self.unsure: dict[str, Unsure] = {}  # by the field; known once the text is written
 
     def text(self) -> str:
-        """The file."""
+        """Render the draft as a TOML file."""
         rules = list(self._rules())
         self._required = [
             str(_first(r.settings["at"]))
@@ -141,7 +141,7 @@ class MappingDraft:
         return "\n".join([*lines, *self._unknown()]) + "\n"
 
     def _likely_role(self) -> Role:
-        """Who names an asset manager is a broker; who names a broker, or has funds, an asset manager."""
+        """Infer the role: a broker names an asset manager; an asset manager names a broker or funds."""
         if "broker" in self._found:
             return Role.INVESTOR
         is_broker = "investor" in self._found or not self._names_funds
@@ -176,12 +176,12 @@ class MappingDraft:
         return varying
 
     def _telling(self) -> list[Column]:
-        """The columns by which trades are told apart: their number or, without one, what was traded."""
+        """Return the columns that identify a trade: its reference or, without one, its terms."""
         names = ("reference",) if "reference" in self._found else _TRADED
         return [self._found[to].column for to in names if to in self._found]
 
     def _layout(self) -> dict[str, Any]:
-        """That of the sketch, with the fields that every file must have, and those that make one trade."""
+        """Return the sketch's layout, plus the required fields and those that group rows into trades."""
         layout = dict(self._sketch.layout)
         if "required" in layout:
             layout["required"] = [at for at in dict.fromkeys(self._required) if at in layout["columns"]]
@@ -201,7 +201,7 @@ class MappingDraft:
         return {**plain, "group_by": key, **({"shared": shared} if shared else {}), **joining, **tables}
 
     def _joining(self) -> dict[str, Any]:
-        """How else the rows of a table are joined to trades."""
+        """Return the further layout settings that join rows into trades."""
         found: dict[str, Any] = {}
         if ACCOUNT in self._found and self._sketch.layout.get("header", True):
             found["continued_by"] = self._found[ACCOUNT].column.place
@@ -300,7 +300,7 @@ class MappingDraft:
                 yield self._guessed(to)
 
     def _side_by_sign(self) -> Iterator[DraftRule]:
-        """What the sign of the quantity says: the side, or the same as the field that has it."""
+        """Yield the rule that derives the side from the quantity's sign, or checks it against the side."""
         signed = self._signs.quantity
         if signed is not None:
             remark = "sales have a minus" + (": compared with the side" if self._signs.says != SIDE else "")
@@ -326,7 +326,7 @@ class MappingDraft:
         return self._guessed(to, convert=convert, required=True)
 
     def _earlier(self) -> Iterator[DraftRule]:
-        """What a correction replaces and a cancellation cancels."""
+        """Yield the rules for the reference that a correction replaces or a cancellation cancels."""
         column, action = self._of(EARLIER), self._of(ACTION)
         if action is None:
             return
@@ -362,7 +362,7 @@ class MappingDraft:
             yield self._guessed(SECURITY, convert="security", required=True)
 
     def _groups(self) -> Iterator[DraftGroup]:
-        """The funds: how the trade is split, and their money."""
+        """Yield the groups for the allocations and for each fund's amounts."""
         if not self.has_funds:
             return
         guess = self._found.get(FUND + "account/code") or self._found.get(FUND + "quantity")
@@ -410,7 +410,7 @@ class MappingDraft:
 
 
 def _guesses(columns: Sequence[Column]) -> dict[str, Guess]:
-    """What the columns mean; those in a list are about single funds, and then the others are not."""
+    """Guess the columns' meanings. If there is a repeating group, only its columns describe funds."""
     groups = Counter(column.group for column in columns if column.group)
     inside = [column for column in columns if groups and column.group == max(groups, key=groups.__getitem__)]
     found = {guess.to: guess for guess in guessed([column for column in columns if not column.group])}

@@ -1,4 +1,4 @@
-"""A mapping file as text, with a remark behind each line that was guessed."""
+"""Render a draft mapping as TOML, with a comment on each guessed line."""
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
@@ -10,7 +10,7 @@ _WIDTH = 100
 
 @dataclass(frozen=True, slots=True)
 class DraftRule:
-    """One rule: its settings, with `at` and `to` first. remark: why it is so."""
+    """One field rule of a draft mapping: its settings, `at` and `to` first. remark: the reason for it."""
 
     settings: Mapping[str, Any]
     remark: str = ""
@@ -18,7 +18,7 @@ class DraftRule:
 
 @dataclass(frozen=True, slots=True)
 class DraftGroup:
-    """A native list and its rules."""
+    """A repeating group of a draft mapping, with its rules."""
 
     at: str
     to: str
@@ -37,7 +37,7 @@ def undecided_lines(entries: Sequence[str]) -> Iterator[str]:
 
 
 def layout_lines(layout: Mapping[str, Any], remarks: Mapping[str, str]) -> Iterator[str]:
-    """[layout] and the tables in it."""
+    """Yield the TOML lines of [layout] and its nested tables."""
     tables = {name: value for name, value in layout.items() if _is_tables(value)}
     yield "[layout]"
     for name, value in layout.items():
@@ -68,13 +68,13 @@ def _setting(name: str, value: Any, remark: str = "") -> Iterator[str]:
 
 
 def rule_lines(rule: DraftRule, table: str = "field") -> Iterator[str]:
-    """One rule."""
+    """Yield the TOML lines of one field rule."""
     yield f"[[{table}]]" + (f" # {rule.remark}" if rule.remark else "")
     yield from (f"{name} = {toml(value)}" for name, value in rule.settings.items())
 
 
 def group_lines(group: DraftGroup, table: str = "group") -> Iterator[str]:
-    """A group with all that is in it."""
+    """Yield the TOML lines of a group, with its rules and nested groups."""
     yield from ("", f"[[{table}]] # {group.remark}", f"at = {toml(group.at)}", f"to = {toml(group.to)}")
     if group.when:
         yield f"when = {toml(group.when)}"
@@ -85,7 +85,7 @@ def group_lines(group: DraftGroup, table: str = "group") -> Iterator[str]:
 
 
 def toml(value: Any) -> str:
-    """A value in one line."""
+    """Format a value as inline TOML."""
     if isinstance(value, Mapping):
         return "{ " + ", ".join(f"{_key(name)} = {toml(inner)}" for name, inner in value.items()) + " }"
     if isinstance(value, list | tuple):

@@ -39,11 +39,14 @@ BESIDE = {
     "@copy": "2b57e2fc1a964e57742dd12e7fd396f3",
     "@client": {"name": "ASMG", "bic": "ASMGJPJT", "provider_bic": "SPCCJPJT", "role": "investor"},
 }
-"""What a node knows beside what it writes, the same in every example."""
+"""The context values that a node supplies when writing, fixed for all examples."""
 
 
 class MappingExample(PrintedModel):
-    """One example. changes: what came out otherwise. accepted: what came out is what has to, from here on."""
+    """The result of one mapping example.
+
+    changes: deviations. accepted: the output is now the expected one.
+    """
 
     name: str
     changes: tuple[ChangedValue, ...]
@@ -51,13 +54,13 @@ class MappingExample(PrintedModel):
 
 
 def examples_beside(given: str) -> Path:
-    """Where the examples of a mapping are: examples/NAME/ in its folder."""
+    """Return the default folder of a mapping's examples: examples/NAME/ beside the mapping."""
     path = path_of(given)
     return path.parent / "examples" / path.stem
 
 
 def examples_of(given: str) -> tuple[Path, ...]:
-    """Folders with the examples of a mapping. Those of a shipped one are beside the project's tests."""
+    """Return the folders with a mapping's examples; a shipped mapping's are in the project's tests."""
     beside, path = examples_beside(given), path_of(given)
     project = path.resolve().parent.parent.parent / _OF_PROJECT
     shipped = [project / way / path.parent.name / path.stem for way in ("read", "write")]
@@ -66,7 +69,7 @@ def examples_of(given: str) -> tuple[Path, ...]:
 
 
 def outcomes(chosen: ChosenMapping, *folders: Path, accept: bool = False) -> list[MappingExample]:
-    """Every example in some folders. accept: write down what comes out. Raises NoMappingError without any."""
+    """Run the examples in the folders. accept: save outputs as expected. Raises NoMappingError if none."""
     cases = [case for folder in folders for case in sorted(folder.glob("*")) if case.is_dir()]
     found = [example for case in cases for example in _run(chosen, case, accept=accept)]
     if not found:
@@ -97,12 +100,12 @@ def _run(chosen: ChosenMapping, case: Path, *, accept: bool) -> Iterator[Mapping
 
 
 def said(chosen: ChosenMapping, raw: bytes) -> list[dict[str, Any]]:
-    """What a client's file says, as examples have it."""
+    """Parse a client's file into the JSON form that an example's said.json holds."""
     return [shown(reading(chosen, parts)) for parts in whole_messages(chosen, chosen.decode(raw))]
 
 
 def shown(read: Read) -> dict[str, Any]:
-    """A reading as its example holds it; sentences are left to change."""
+    """Convert a parsed message to its form in said.json, leaving out problem texts, which may change."""
     problems = [
         {"line": p.line, "field": p.field, "value": p.value, "rule": p.rule.value} for p in read.problems
     ]
@@ -116,7 +119,7 @@ def shown(read: Read) -> dict[str, Any]:
 
 
 def canonical_in(path: Path) -> Answer | Message:
-    """The canonical message or the answer in a file. Raises YakujoError where it is none."""
+    """Load a canonical message or answer from a JSON file. Raises YakujoError if it is neither."""
     raw = path.read_bytes()
     try:
         is_answer = "status" in json.loads(raw)
@@ -130,7 +133,7 @@ def canonical_in(path: Path) -> Answer | Message:
 
 
 def written(chosen: ChosenMapping, value: Answer | Message) -> bytes:
-    """The bytes that a client gets for a canonical message or an answer."""
+    """Encode a canonical message or answer as the bytes that a client would receive."""
     messages = write(chosen.mapping, value, BESIDE)
     if not messages:
         return b""
@@ -143,7 +146,7 @@ def written(chosen: ChosenMapping, value: Answer | Message) -> bytes:
 
 
 def _byte_changes(chosen: ChosenMapping, before: bytes, after: bytes) -> tuple[ChangedValue, ...]:
-    """Where two files differ, by the fields that their format reads in them."""
+    """Compare two files by their decoded fields."""
     if before == after:
         return ()
     told = [_fields(chosen.decode(raw)) if raw else [] for raw in (before, after)]

@@ -1,4 +1,4 @@
-"""A client's own list of its fields: a table with a row for each, or a COBOL copybook."""
+"""Parse a client's field specification: a table with one row per field, or a COBOL copybook."""
 
 import re
 
@@ -16,11 +16,11 @@ _KINDS = {"header": r"HEAD", "trailer": r"TRAIL|TOTAL|FOOT|END"}
 
 
 class FieldListError(YakujoError):
-    """The list cannot be used; the text says how to give it."""
+    """A client's field specification cannot be used; the text says how to supply it."""
 
 
 def described(raw: bytes) -> Described:
-    """Its rows, by the names of its columns. Raises FieldListError."""
+    """Parse a field specification into rows keyed by column name. Raises FieldListError."""
     text = raw.decode("utf-8", "ignore")
     if rows := _of_copybook(text):
         return rows

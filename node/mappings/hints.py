@@ -17,12 +17,11 @@ UNKNOWN_SCALE: Final = 0
 
 @dataclass(frozen=True, slots=True)
 class Hints:
-    """What a text states about figures.
+    """The currency, unit, tax and percent markers found in a text.
 
     currency: an ISO code; "$" for any dollar, "GBX" for pence, "?" for several different ones.
-    quantity_scale, money_scale: what one in a quantity or an amount stands for: 1000 for 千株 or "JPY '000".
-    scale: the same where the text does not say of what. A scale of 0 is unknown, as that of lots.
-    includes_tax: None where the text does not say.
+    quantity_scale, money_scale: the unit of a quantity or amount: 1000 for 千株 or "JPY '000". scale: a unit
+    that may be of either. A scale of 0 is unknown, as for lots. includes_tax: None if not stated.
     """
 
     currency: str = ""
@@ -218,7 +217,7 @@ def strip_hints(name: str) -> str:
 
 
 def find_cancel_word(text: str) -> str:
-    """Return the word in a cell that may take a trade back, such as 取消 or VOID; empty if there is none."""
+    """Return the word in a cell that may cancel a trade, such as 取消 or VOID; empty if there is none."""
     found = _CANCEL.search(unicodedata.normalize("NFKC", text))
     return found[0] if found else ""
 

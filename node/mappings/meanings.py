@@ -1,4 +1,4 @@
-"""What the fields of a client's file probably mean, by their names and by their values."""
+"""Guess the canonical meaning of a sample's columns from their names and values."""
 
 import re
 import unicodedata
@@ -20,7 +20,7 @@ COUNTERPARTY = "counterparty"  # the broker or the asset manager, whichever the 
 """Meanings that are no single place of the layout."""
 _TRADED, _SETTLEMENT = "terms/trade_date", "terms/settlement_date"
 FUND = "fund/"
-"""Begins what is said of each fund."""
+"""The prefix of meanings that apply to each fund."""
 
 _BIC = re.compile(r"[A-Z]{6}[A-Z0-9]{2}([A-Z0-9]{3})?")
 _JAPAN = re.compile(r"[1-9][0-9A-Z]{3}[0-9]?(\.T| J[PT])?")
@@ -60,7 +60,7 @@ _SIDES = frozenset((*BUY, *SELL, "1", "2", "3"))
 
 @dataclass(frozen=True, slots=True)
 class Guess:
-    """What a column probably means, and why. is_sure: others could hardly mean it."""
+    """A column's probable canonical meaning (`to`) and the reason. is_sure: the guess is near certain."""
 
     column: Column
     to: str
@@ -69,7 +69,7 @@ class Guess:
 
 
 def is_number(text: str) -> bool:
-    """Whether a text is a number, also as people write it."""
+    """Return whether a text is a number, allowing human formatting such as thousands separators."""
     return (
         _NUMBER.fullmatch(plain_number(text, "JPY")) is not None
         or _NUMBER.fullmatch(plain_number(text)) is not None
@@ -77,7 +77,7 @@ def is_number(text: str) -> bool:
 
 
 def is_date(text: str) -> bool:
-    """Whether a text is a date, though it may have two meanings."""
+    """Return whether a text is a date, even an ambiguous one."""
     try:
         day_of(text)
     except ValueError as error:
@@ -106,7 +106,7 @@ def is_japan_code(text: str) -> bool:
 
 
 def is_cancelled(text: str) -> bool:
-    """Whether a word says that a record takes a trade back."""
+    """Return whether a word marks a record as a cancellation."""
     return text.upper().startswith(_CANCELLED)
 
 
@@ -128,7 +128,7 @@ FITS: dict[str, Callable[[str], bool]] = {
     **dict.fromkeys((to for to in NAMES if to.startswith(FUND)), is_number),
     **dict.fromkeys((FUND + "account/code", FUND + "reference"), bool),
 }
-"""What the values must be like. Without an entry here, anything."""
+"""The test that a column's values must pass for each meaning. Other meanings accept any value."""
 _BY_VALUE = (
     ("terms/instrument/isin", is_isin, "ISINs"),
     ("terms/side", lambda text: text.upper() in {*BUY, *SELL}, "codes for buy and sell"),
@@ -140,7 +140,7 @@ _BY_VALUE = (
 
 
 def guessed(columns: Sequence[Column]) -> list[Guess]:
-    """The most probable meaning of each column; those that nothing speaks for are left out."""
+    """Guess the most probable meaning of each column; omit columns with no evidence."""
     found: dict[str, Guess] = {}
     scored = [
         (score, number, column, to)
@@ -254,12 +254,12 @@ def _day(text: str) -> str:
 
 
 def plain(name: str) -> str:
-    """A name without spaces, marks, and differences of width and letter case."""
+    """Normalize a column name: drop spaces and punctuation, and fold width and letter case."""
     return re.sub(r"[\W_]", "", unicodedata.normalize("NFKC", name)).casefold()
 
 
 def _score(column: Column, known: str) -> float:
-    """How well a column's name fits one of those that are known: wholly, or as a part that is most of it."""
+    """Score a column's name against known names: a whole match, or one that covers most of it."""
     *_, part, own = ["", *column.place.split("/")]
     if own.startswith(_ATTRIBUTE):
         part, own = part or column.group.rpartition("/")[2], own.removeprefix(_ATTRIBUTE)
@@ -295,7 +295,7 @@ def _simplify(name: str) -> tuple[str, str]:
 
 
 def _spelt_otherwise(said: str) -> set[str]:
-    """The same name with other endings that mean the same: 約定番号 for 約定no."""
+    """Return the name with synonymous endings: 約定番号 for 約定no."""
     return {
         said.removesuffix(ending) + other
         for ending, others in _ENDINGS.items()
@@ -310,13 +310,13 @@ def _all(column: Column, fits: Callable[[str], bool]) -> bool:
 
 
 def numbers(column: Column) -> list[Decimal]:
-    """The values of a column of numbers; what is empty counts as nothing."""
+    """Parse a column's values as decimals; an empty or invalid value counts as zero."""
     texts = (plain_number(plain_number(value), "JPY") for value in column.values)
     return [Decimal(text) if _NUMBER.fullmatch(text) else Decimal(0) for text in texts]
 
 
 def by_sums(free: Sequence[Column], known: dict[str, Guess]) -> dict[str, Guess]:
-    """Amounts without a telling name, by how they add up: quantity x price is the gross amount, and so on."""
+    """Identify unnamed amount columns by arithmetic, such as quantity x price = gross amount."""
     found: dict[str, Guess] = {}
     values = {column.place: numbers(column) for column in free}
     values |= {guess.column.place: numbers(guess.column) for to, guess in known.items() if to in _AMOUNTS}
@@ -378,7 +378,7 @@ _SUMS: tuple[tuple[tuple[str, ...], Callable[..., bool], str], ...] = (
 
 
 def examples(values: Iterable[str], shown: int = 3) -> str:
-    """Some different values, for a remark of one line."""
+    """Format a few distinct values for a one-line comment."""
     found = [_legible(value) for value in dict.fromkeys(values) if value]
     return ", ".join(found[:shown]) + (" …" if len(found) > shown else "") or "always empty"
 

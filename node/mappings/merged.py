@@ -1,4 +1,4 @@
-"""Samples in which a trade stands in its first row alone, as merged cells become text."""
+"""Fill in samples whose trade details appear only in each trade's first row, as with merged cells."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -11,9 +11,9 @@ _LEADING = ("reference", SECURITY, "terms/instrument/isin")
 
 
 def completed(columns: Sequence[Column], found: Mapping[str, Guess]) -> tuple[Column, ...]:
-    """The columns with what the rows above say for those that begin with a fund.
+    """Copy trade details down into the continuation rows, which name a fund but no trade.
 
-    found: what the columns probably mean.
+    found: the guessed columns, by meaning.
     """
     lead = next((found[to].column for to in _LEADING if to in found), None)
     if lead is None or ACCOUNT not in found:

@@ -1,6 +1,6 @@
-"""The names that people in Japan and elsewhere give to the fields of a trade, by what they mean.
+"""Column names used in Japan and elsewhere for the fields of a trade, by canonical meaning.
 
-Without spaces, marks, accents, and differences of width and letter case.
+The names are normalized: no spaces, punctuation or accents, and width and letter case are folded.
 """
 
 OTHER_DATES = """
@@ -8,7 +8,7 @@ OTHER_DATES = """
     ordereddate created creationdate createdate entrydate inputdate updated updatedate sentdate reportdate
     orderdatum auftragsdatum dateordre datedordre
 """
-"""Of days that the layout has no place for."""
+"""Names of dates that have no canonical field."""
 
 PEOPLE = """
     trader traders pm portfoliomanager salesperson user operator approver author enteredby createdby

@@ -1,4 +1,4 @@
-"""Whether the prices of a sample are money, or percent of a face amount as those of bonds are."""
+"""Decide whether a sample's prices are amounts of money or, as for bonds, percent of face value."""
 
 import re
 from collections.abc import Mapping
@@ -29,7 +29,7 @@ def converter_of_uploaded_prices(found: Mapping[str, Column]) -> str:
 
 
 def converter_of_prices(found: Mapping[str, Column]) -> str:
-    """How the prices are read. found: the sample's columns by what they probably mean."""
+    """Choose the price converter, percent or plain, from the amounts. found: the columns by meaning."""
     quantity, amount = (
         next((found[to] for to in names if to in found), None) for names in (_QUANTITIES, _AMOUNTS)
     )

@@ -61,7 +61,7 @@ _LABEL_WORDS_MAX: Final = 3
 
 @dataclass(frozen=True, slots=True)
 class DraftReading:
-    """How a draft reads its sample.
+    """A draft mapping's interpretation of its sample.
 
     read: the guesses that its rules use, by meaning. unused: the non-empty columns that no rule names.
     cancels: the codes that it reads as cancellations. has_date_order: it knows the order of day and month.
@@ -76,9 +76,9 @@ class DraftReading:
 
 @dataclass(frozen=True, slots=True)
 class Statement:
-    """Hints that a sample gives. where: the place, for a person. to: the meaning of the column, if any.
+    """A hint on currency, unit or tax found in a sample. where: its location. to: the column's meaning.
 
-    is_in_name: it is in the column's name, which the node checks in every file.
+    is_in_name: the hint is in the column's name, which the node checks in every file.
     """
 
     where: str

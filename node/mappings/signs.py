@@ -1,7 +1,7 @@
-"""What the signs of the numbers in a sample say, where a client writes some below zero.
+"""Infer what negative numbers mean in a client's sample.
 
-Many systems write what is sold, or what a fund pays, with a minus. Others take a trade back in this way: so a
-sign counts as nothing only where it goes with the side in every record.
+Many systems write sales, or a fund's payments, with a minus. Others use it to cancel a trade, so a sign is
+ignored only if it agrees with the side in every record.
 """
 
 from collections.abc import Mapping, Sequence
@@ -22,9 +22,9 @@ _BUY, _SELL = "buy", "sell"
 
 @dataclass(frozen=True, slots=True)
 class Signs:
-    """says: where the sign of `quantity` belongs: it is the side, or beside it. Empty where it is neither.
+    """A sample's use of minus signs. unsigned: the meanings whose sign is ignored.
 
-    unsigned: the meanings whose numbers count without their sign.
+    says: whether the sign of `quantity` gives the side or is checked against it; empty if neither.
     """
 
     says: str = ""
@@ -33,7 +33,7 @@ class Signs:
 
 
 def signs_in(found: Mapping[str, Column]) -> Signs:
-    """What the signs in a sample say. found: its columns by what they probably mean."""
+    """Infer how a sample uses minus signs. found: its columns by guessed meaning."""
     quantities = [found[to] for to in _QUANTITIES if to in found]
     side = found.get(SIDE)
     codes = codes_of_sides(side) if side else {}

@@ -1,4 +1,4 @@
-"""`yakujo map new`: a first mapping for a client's files, from a sample."""
+"""`yakujo map new`: create a first mapping for a client's files from a sample."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -22,14 +22,14 @@ SCHEMA = "mapping.schema.json"
 
 
 class SampleError(YakujoError):
-    """A sample tells nothing; the text says what to give instead."""
+    """No mapping can be created from the sample; the text says what to supply instead."""
 
 
 class Started(PrintedModel):
-    """A first mapping. file: its text. beside: other files that it needs in its folder, by name.
+    """A mapping drafted by `map new`. file: its text. beside: other files that it needs, by name.
 
-    fitting: shipped mappings that read the sample as it is. unsure: guesses that a person has to check.
-    unused: non-empty fields that no rule reads. undecided: what must be settled before the mapping is used.
+    fitting: shipped mappings that already read the sample. unsure: guesses that a person must check. unused:
+    non-empty fields that no rule reads. undecided: what must be settled before the mapping is used.
     """
 
     format: str
@@ -43,7 +43,7 @@ class Started(PrintedModel):
 
 
 def started(raw: bytes, name: str, role: Role | None, fields: bytes | None = None) -> Started:
-    """A first mapping for a sample. name: of the kind of file. fields: the client's own list of its fields.
+    """Draft a mapping from a sample. name: the kind of file. fields: the client's field specification.
 
     Raises SampleError, FieldListError.
     """
@@ -74,7 +74,7 @@ def started(raw: bytes, name: str, role: Role | None, fields: bytes | None = Non
 
 
 def message_name(path: Path) -> str:
-    """What a kind of file is called, after its sample: "orders" for orders-20261120.csv."""
+    """Derive a message name from a sample's file name: "orders" for orders-20261120.csv."""
     name = re.sub(r"[^a-z0-9]+", "-", path.stem.lower())
     return re.sub(r"(-?\d+)+$", "", name).strip("-") or "trades"
 
@@ -148,9 +148,9 @@ def _unnumbered(place: str) -> str:
 
 
 def written(start: Started, output: Path) -> list[Path]:
-    """Write the mapping, and beside it what is not there yet: its schema, and the mappings of its answers.
+    """Write the mapping, plus its schema and answer mappings if missing; return the paths written.
 
-    Raises SampleError where the file is there already.
+    Raises SampleError if the mapping file exists.
     """
     if output.exists():
         raise SampleError(f"{output} exists: name another file, or remove it")

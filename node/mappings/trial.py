@@ -1,4 +1,4 @@
-"""`yakujo map try`: what a mapping makes of a file, field by field, in the words of its sender."""
+"""`yakujo map try`: show how a mapping reads a file, field by field, with the sender's field names."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -46,11 +46,10 @@ _CLIENT, _OTHER = "5493001KJTIIGC8Y1R12", "529900T8BM49AURSDO55"  # who stand in
 
 
 class TriedField(PrintedModel):
-    """A native field beside its canonical one.
+    """One field in the output of `map try`: the native value beside its canonical result.
 
-    line: where it stands, where there are lines. native, text: field and text, as the sender has them.
-    canonical, value: what the mapping makes of it; empty where nothing. problem: why it would be rejected.
-    rule: which one is broken. unused: no rule of the mapping looks at it.
+    line: None in formats without lines. native, text: the sender's field and text. canonical, value: the
+    result, if any. problem, rule: why it would be rejected. unused: no rule of the mapping reads it.
     """
 
     line: int | None
@@ -64,7 +63,7 @@ class TriedField(PrintedModel):
 
 
 class TriedMessage(PrintedModel):
-    """One native message. kinds: what it says, or would say. silent: it says nothing, as it may."""
+    """One native message in the output of `map try`. kinds: its canonical kinds. silent: validly has none."""
 
     line: int | None
     message: str
@@ -77,7 +76,7 @@ class TriedMessage(PrintedModel):
 
 
 class TriedFile(PrintedModel):
-    """What became of a file."""
+    """The result of `map try` for one file. rejected: the number of rejected messages."""
 
     mappings: tuple[str, ...]
     messages: tuple[TriedMessage, ...]
@@ -85,9 +84,9 @@ class TriedFile(PrintedModel):
 
 
 def tried(raw: bytes, mappings: Mapping[str, ChosenMapping], network: Network | None = None) -> TriedFile:
-    """What `mappings`, by native type, make of the bytes of a file.
+    """Run a file's bytes through `mappings`, keyed by native type, and report on every field.
 
-    network: by whose calendars a date is found that the file leaves out; None for weekdays.
+    network: supplies the calendars for dates that the file omits; None for weekdays.
     """
     complete = DoubleCheck(Directory(network or network_of_two(_OTHER, _CLIENT)))
     one, *_ = mappings.values()
@@ -105,9 +104,9 @@ def tried(raw: bytes, mappings: Mapping[str, ChosenMapping], network: Network | 
 
 
 def reading(chosen: ChosenMapping, parts: Sequence[Decoded], complete: Complete = LEFT) -> Read:
-    """What native messages say together, by one mapping. Raises NoMappingError where it only writes.
+    """Map the parts of one native message. Raises NoMappingError if the mapping only writes.
 
-    complete: adds what follows from the rest, as a node does.
+    complete: adds derived values, as a node does.
     """
     if not chosen.mapping.says:
         text = "it has no [[says]], so it only writes: name the mapping that reads this file"
@@ -118,7 +117,7 @@ def reading(chosen: ChosenMapping, parts: Sequence[Decoded], complete: Complete 
 
 
 def given_to(chosen: ChosenMapping) -> dict[str, str]:
-    """What is known beside the bytes, with two institutions that stand in for the real ones."""
+    """Build the context values that a mapping needs, with two placeholder institutions."""
     mapping = chosen.mapping
     speaks = any(rule.to[0] == "broker/lei" and SENDER in rule.at for rule in mapping.field)
     own, other = (BROKER, INVESTOR) if speaks else (INVESTOR, BROKER)
@@ -127,7 +126,7 @@ def given_to(chosen: ChosenMapping) -> dict[str, str]:
 
 
 def whole_messages(chosen: ChosenMapping, messages: Sequence[Decoded]) -> Iterator[list[Decoded]]:
-    """The native messages, those together that say one thing in several parts."""
+    """Group native messages so that the fragments of one logical message are together."""
     return _together(messages, {chosen.mapping.message: chosen})
 
 
@@ -142,7 +141,7 @@ def _together(messages: Sequence[Decoded], mappings: Mapping[str, ChosenMapping]
 
 
 def _place(rule: PartsRule | None, message: Decoded) -> tuple[object, int | None] | None:
-    """What a part of several messages has in common with the others, and its number, if they are counted."""
+    """Return a fragment's group key, and its number if fragments are numbered."""
     if rule is None or not all(condition.holds(message.fields) for condition in rule.conditions):
         return None
     if rule.last:

@@ -1,8 +1,8 @@
-"""How people hear of a node without asking: metrics for Prometheus, and notices of alarms.
+"""Monitoring of a node: metrics for Prometheus, and alarm notifications.
 
-concerns               what a person must look at, each under a name that stays
-watching               raises the alarms that follow from the clock: unmatched, silent_members, client_habits
-metrics, serving       the metrics, from what `yakujo status` shows, and where Prometheus fetches them
-telemetry              the same metrics for a collector of OpenTelemetry
-notices, telling       what people are told of alarms, and by whom: receivers has webhook and mail
+current_alarms               everything that needs attention now, each under a stable key
+alarm_monitor                raises time-based alarms: deadline_alarms, silent_members, silent_clients
+metrics, metrics_endpoint    the figures of `yakujo status` as metrics, and their HTTP endpoint
+telemetry                    the same metrics for an OpenTelemetry collector
+notices, notifier            queue and send alarm notices; receivers implements webhook and mail
 """

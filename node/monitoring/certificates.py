@@ -1,4 +1,4 @@
-"""Certificates of this node's own servers that end soon, and open keys. Those of links tell it themselves."""
+"""Alarms for expiring certificates and exposed keys of the node's servers. Links check their own."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -15,12 +15,12 @@ DAYS_MIN = 30
 
 
 def certificate_faults(settings: NodeSettings) -> dict[str, CodedText]:
-    """What to tell, by what it is about."""
+    """Return alarm texts, by alarm key, for expiring certificates and exposed private keys."""
     return {**ending_certificates(settings), **open_keys(settings)}
 
 
 def open_keys(settings: NodeSettings) -> dict[str, CodedText]:
-    """Keys that every user of this machine may read. The node serves all the same: some run so for years."""
+    """Return alarms for TLS keys that any local user can read. The node still serves with them."""
     files = {"api": settings.api, "page": settings.page, "metrics": settings.metrics}
     return {
         f"certificate/{section} key": CodedText("alarm_key_exposed", section=section, reason=fault)
@@ -30,7 +30,7 @@ def open_keys(settings: NodeSettings) -> dict[str, CodedText]:
 
 
 def ending_certificates(settings: NodeSettings) -> dict[str, CodedText]:
-    """What to tell, by what it is about. A file that cannot be read is told as one that has ended."""
+    """Return alarm texts, by key, for certificates that are unreadable or expire within 30 days."""
     soon, found = datetime.now(UTC) + timedelta(days=DAYS_MIN), {}
     for section, served in (("api", settings.api), ("page", settings.page), ("metrics", settings.metrics)):
         if served is None or (file := served.certificate_file) is None:

@@ -17,19 +17,19 @@ from node.store.store import STORE_FILE, each, read_store
 
 DAYS = 5  # on which anybody sent something
 DAYS_BACK = 14
-MESSAGES_MAX = 50_000  # of a past day that are looked at: who came after them is not watched
+MESSAGES_MAX = 50_000  # scanned per past day; clients that first sent later are not watched
 _SATURDAY = 5
 
 First = dict[str, datetime.time]
-"""When each client sent the first message of a day, by the clock that it works by."""
+"""The local time of each client's first message on a day."""
 
 _TRADED = "SELECT key, value FROM state WHERE key >= ? AND key < ? AND substr(key, -10) >= ?"
 
 
 class ClientHabits:
-    """Watches each client by the clock and the business days of the market in which its institution trades.
+    """Detector of clients that have sent nothing by their usual time on a business day.
 
-    Who trades in several markets, or in none that the network knows, goes by the network's clock.
+    Each follows the clock and calendar of its market, or the network's if it has several markets or none.
     """
 
     def __init__(self) -> None:
@@ -39,7 +39,7 @@ class ClientHabits:
     def silent(
         self, settings: NodeSettings, network: Network, now: datetime.datetime
     ) -> dict[str, CodedText]:
-        """What to tell, by what it is about. now: by the network's clock."""
+        """Return alarm texts, by key, for overdue clients. now: in the network's time zone."""
         found = dict[str, CodedText]()
         with closing(read_store(settings.data_folder / STORE_FILE)) as connection:
             if network.markets and self._traded[0] != now.date():
@@ -61,7 +61,7 @@ class ClientHabits:
 
 
 class _Habits:
-    """Remembers what past days were like by one clock, and how far it has looked at today."""
+    """Cache of clients' first message times on past days, in one time zone."""
 
     def __init__(self) -> None:
         self._past: dict[datetime.date, First] = {}
@@ -133,7 +133,7 @@ def _traded(connection: sqlite3.Connection, since: datetime.date) -> dict[str, s
 
 
 def _usual(days: list[First]) -> Iterator[tuple[str, datetime.time]]:
-    """Who spoke on all of the days, and by when at the latest."""
+    """Yield each client that sent on all of the days, with its latest first-message time."""
     for name in days[0] if days else ():
         if all(name in first for first in days):
             yield name, max(first[name] for first in days)

@@ -1,6 +1,6 @@
-"""What a person must look at now, each under a name that stays until it is over.
+"""List everything that needs an operator's attention as alarms, each under a stable key.
 
-Most are alarms that the store keeps. The others follow from how the node is.
+Most alarms are stored; the others are derived from the node's status.
 """
 
 from collections.abc import Iterator
@@ -42,19 +42,19 @@ KINDS = (
     "scrub",
     "old days",
 )
-"""All kinds of alarms: what stands before the first slash of what one is about.
+"""All kinds of alarm. The kind is the part of an alarm's key before the first slash.
 
-docs/operators/alarms.md says what each means, and what to do.
+docs/operators/alarms.md explains each, and what to do.
 """
 
 
 def kind_of(about: str) -> str:
-    """The kind of an alarm."""
+    """Return an alarm's kind: the part of its key before the first slash."""
     return about.partition("/")[0]
 
 
 def concerns_of(status: NodeStatus) -> tuple[Alarm, ...]:
-    """All of them, as alarms."""
+    """Return the stored alarms, plus those derived from watchdog, expiries, queues and ledger time."""
     return (*status.alarms, *_of_guard(status), *_of_expiry(status), *_of_clients(status), *_of_time(status))
 
 

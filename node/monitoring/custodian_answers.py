@@ -1,4 +1,4 @@
-"""What custodians have answered in vain: they get no rejection, so a person has to ask them."""
+"""Alarms for rejected custodian answers: custodians get no rejection, so a person must contact them."""
 
 import json
 import sqlite3
@@ -18,7 +18,7 @@ _IN_VAIN = """
 def answers_in_vain(
     connection: sqlite3.Connection, clients: Iterable[ClientSettings], now: int
 ) -> dict[str, CodedText]:
-    """What to tell, by what it is about. now: in microseconds since 1970, UTC."""
+    """Return alarms for custodians with an answer rejected in the last 24 hours. now: in microseconds."""
     custodians = [client.name for client in clients if client.instructions]
     since = now - HOURS_TOLD * 3_600_000_000
     return {

@@ -16,12 +16,12 @@ from node.monitoring.concerns import KINDS, concerns_of, kind_of
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 
 Sample = tuple[dict[str, str], float | None]
-"""Labels and a value; None where there is none now, and the metric is left out."""
+"""A metric's labels and value. A sample whose value is None is omitted."""
 
 
 @dataclass(frozen=True, slots=True)
 class Metric:
-    """One metric. told: what it says, for people. of: its samples. is_counter: it never falls."""
+    """A metric's definition: its name, help text, and the function that samples it from a status."""
 
     name: str
     told: str
@@ -29,7 +29,7 @@ class Metric:
     is_counter: bool = False
 
     def lines(self, status: NodeStatus) -> Iterator[str]:
-        """As Prometheus reads it."""
+        """Yield the metric's lines in Prometheus text format."""
         yield f"# HELP {self.name} {self.told}"
         yield f"# TYPE {self.name} {'counter' if self.is_counter else 'gauge'}"
         for labels, value in self.of(status):
@@ -39,7 +39,7 @@ class Metric:
 
 
 def exposition(status: NodeStatus) -> str:
-    """All metrics of a node."""
+    """Render all metrics of a node in Prometheus text format."""
     return "".join(f"{line}\n" for metric in METRICS for line in metric.lines(status))
 
 

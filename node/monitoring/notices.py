@@ -1,8 +1,4 @@
-"""What people are told of alarms: each once, and once that it is over; kept until the receiver has taken it.
-
-book = noted(book, alarms, receivers, sp, now)   what is new, for everybody
-book = taken(book, receiver, notice)             somebody has taken one
-"""
+"""Queue a notice when an alarm is raised and when it ends, until each receiver has accepted it."""
 
 import secrets
 from collections.abc import Iterable
@@ -22,9 +18,9 @@ WORDS: dict[State, str] = {"raised": "alarm", "over": "over", "test": "test"}
 
 
 class Notice(PrintedModel):
-    """One notice. id: the same whenever it is sent again. text: all of it in words.
+    """A notification that an alarm was raised or has ended. id: unchanged on retries.
 
-    at: when the alarm was raised, or when this node saw that it was over.
+    at: when the alarm was raised, or when this node saw it end.
     """
 
     id: str
@@ -37,7 +33,7 @@ class Notice(PrintedModel):
 
 
 class NoticeBook(BaseModel):
-    """What was told. raised: of alarms that are not over, by what they are about. waiting: by receiver."""
+    """The notifier's saved state. raised: active alarms by key. waiting: unsent notices by receiver."""
 
     model_config = ConfigDict(frozen=True, extra="ignore")
 
@@ -48,7 +44,7 @@ class NoticeBook(BaseModel):
 def noted(
     book: NoticeBook, alarms: Iterable[Alarm], receivers: Iterable[str], sp: str, now: datetime
 ) -> NoticeBook:
-    """The book with what has changed. A new receiver is told of all alarms that are not over."""
+    """Return the queue with notices for new and ended alarms. A new receiver gets all active ones."""
     found = {alarm.about: book.raised.get(alarm.about, alarm) for alarm in alarms}
     ended = [
         notice_of(sp, "over", about, alarm.text, now)
@@ -69,13 +65,13 @@ def noted(
 
 
 def taken(book: NoticeBook, receiver: str, notice: Notice) -> NoticeBook:
-    """The book once a receiver has taken a notice."""
+    """Return the queue without a notice that a receiver has accepted."""
     left = tuple(one for one in book.waiting.get(receiver, ()) if one.id != notice.id)
     return book.model_copy(update={"waiting": {**book.waiting, receiver: left}})
 
 
 def notice_of(sp: str, state: State, about: str, text: str, at: datetime) -> Notice:
-    """A new notice. text: what is the matter; the node and the state are named before it."""
+    """Build an alarm notice with a new id. `text` is prefixed with the node's name and the state."""
     return Notice(
         id=secrets.token_hex(16),
         sp=sp,

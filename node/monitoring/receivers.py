@@ -1,6 +1,6 @@
-"""Who gets notices of alarms: a web address and a mail server, as node.toml names them.
+"""Send alarm notices to the webhook and mail server configured in node.toml.
 
-Each `send` returns what the receiver answered, and raises NotTakenError where it has not taken the notice.
+Each sender returns the receiver's response, and raises NotTakenError if the notice was not accepted.
 """
 
 import asyncio
@@ -24,17 +24,17 @@ ANSWER_SECONDS = 15.0
 ANSWER_CHARACTERS_MAX = 200
 
 _ENCRYPTION = (ssl.SSLError, smtplib.SMTPNotSupportedError, smtplib.SMTPServerDisconnected)
-"""What a mail server does that wants another kind of encryption."""
+"""Errors which suggest that the mail server expects another kind of encryption."""
 
 Send = Callable[[Notice], Awaitable[str]]
 
 
 class NotTakenError(YakujoError):
-    """A receiver has not taken a notice. The text says why, and holds no secret."""
+    """Raised when a receiver does not accept an alarm notice. The text says why, without secrets."""
 
 
 def receivers_of(alarms: AlarmSettings, time_zone: str) -> dict[str, Send]:
-    """Who is to be told, by the name of the section in node.toml. time_zone: in which people read times."""
+    """Return a send function for each configured receiver, by section name. time_zone: for mail."""
     found: dict[str, Send] = {}
     if alarms.webhook is not None:
         found["webhook"] = partial(_post, alarms.webhook)
@@ -44,7 +44,7 @@ def receivers_of(alarms: AlarmSettings, time_zone: str) -> dict[str, Send]:
 
 
 async def _post(webhook: WebhookSettings, notice: Notice) -> str:
-    """The address is not followed elsewhere, and may itself be a secret: no text has it."""
+    """POST a notice. Redirects are not followed, and the URL, possibly a secret, is never reported."""
     headers = {"Content-Type": "application/json"}
     if webhook.token_file is not None:
         headers["Authorization"] = f"Bearer {_secret(webhook.token_file)}"
@@ -92,7 +92,7 @@ async def _mail(mail: MailSettings, zone: ZoneInfo, notice: Notice) -> str:
 
 
 def _hand_over(mail: MailSettings, password: str, letter: EmailMessage) -> dict[str, tuple[int, bytes]]:
-    """Whom the server refused, and why."""
+    """Send the mail, and return the rejected recipients with the reasons."""
     context = ssl.create_default_context()
     if mail.security == "tls":
         server: smtplib.SMTP = smtplib.SMTP_SSL(mail.host, mail.port, timeout=ANSWER_SECONDS, context=context)
@@ -104,7 +104,7 @@ def _hand_over(mail: MailSettings, password: str, letter: EmailMessage) -> dict[
         if mail.user:
             server.login(mail.user, password)
         refused = server.send_message(letter, mail.sender, mail.recipients)
-        with suppress(smtplib.SMTPException, OSError):  # it has taken the letter, however it says goodbye
+        with suppress(smtplib.SMTPException, OSError):  # the mail is accepted even if QUIT fails
             server.quit()
         return refused
 

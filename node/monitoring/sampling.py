@@ -1,4 +1,4 @@
-"""How the node is, asked on a thread of its own for whoever watches it, and not more often than is cheap."""
+"""Read the node's status in a thread for monitoring, cached so that polling stays cheap."""
 
 import asyncio
 import threading
@@ -10,14 +10,14 @@ from node.setup.settings import NodeSettings, with_clients_of_now
 
 AGE_SECONDS_MIN = 2.0
 TIMES_ITS_COST = 10  # a large store takes long to be counted: then it is counted less often
-PATIENCE_SECONDS = 2.0  # then the last figures do: Prometheus waits for ten seconds
+PATIENCE_SECONDS = 2.0  # then use the cached status; Prometheus waits ten seconds
 STEPS_BETWEEN_LOOKS = 20_000  # of SQLite's machine: about a millisecond
 
 
 class Sampler:
-    """`now()` gives the status, at most some seconds old; of a large store, some minutes.
+    """A cache of the node's status, some seconds old at most; for a large store, some minutes.
 
-    patience: how long somebody waits for new figures where there are old ones.
+    patience: the seconds to wait for a new status before returning the cached one.
     """
 
     def __init__(self, settings: NodeSettings, patience: float = PATIENCE_SECONDS) -> None:
@@ -28,7 +28,7 @@ class Sampler:
         self._until = 0.0
 
     async def now(self) -> NodeStatus:
-        """Raises StoreError and NetworkError where there is none to be had."""
+        """Return a recent status. Raises StoreError or NetworkError if it cannot be read."""
         if self._looking is None and time.monotonic() >= self._until:
             self._looking = asyncio.create_task(self._look(), name="status")
             self._looking.add_done_callback(self._looked)

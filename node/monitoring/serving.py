@@ -1,4 +1,4 @@
-"""Where Prometheus fetches the metrics: GET /metrics, on a port of its own."""
+"""The Prometheus endpoint: GET /metrics, on its own port."""
 
 import asyncio
 import sqlite3
@@ -23,7 +23,7 @@ log = structlog.get_logger(__name__)
 
 
 def metrics_server(settings: NodeSettings, sampler: Sampler) -> HttpServer | None:
-    """The server of the metrics; None where there is no [metrics]. Raises SettingsError."""
+    """Build the HTTP server for metrics; None without a [metrics] section. Raises SettingsError."""
     wanted = settings.metrics
     if wanted is None:
         return None
@@ -45,7 +45,7 @@ def metrics_server(settings: NodeSettings, sampler: Sampler) -> HttpServer | Non
 
 
 async def serve_metrics(server: HttpServer | None) -> None:
-    """Serve them until cancelled. A port that is taken is told and tried again: trades matter more."""
+    """Serve metrics until cancelled. A port in use is logged and retried, so trades go on."""
     while server is not None:
         try:
             await server.run()

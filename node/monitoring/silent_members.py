@@ -1,6 +1,6 @@
-"""Members that are away: their nodes do not answer, or do not sign what the others publish.
+"""Detect members whose nodes do not respond, or do not sign checkpoints for new entries.
 
-A node that runs answers at once, and signs within seconds.
+A running node responds at once, and signs within seconds.
 """
 
 import asyncio
@@ -19,7 +19,7 @@ _FIRST_ENTRY = cbor.encode([0, 0, 1])  # a question that each node answers: node
 
 
 async def members_away(ledger: Ledger, own: str, members: Iterable[str]) -> frozenset[str]:
-    """The members, without this node's own, whose nodes do not answer now."""
+    """Return the other members whose nodes do not respond to a request now."""
 
     async def is_away(sp: str) -> bool:
         try:
@@ -42,7 +42,7 @@ class _Silence(NamedTuple):
 
 
 class SilentMembers:
-    """Remembers who is silent. sp: this node's own. seconds: a clock that only goes forward."""
+    """Detector of members that stop responding or signing. sp: this node's. seconds: a monotonic clock."""
 
     def __init__(self, sp: str, seconds: Callable[[], float]) -> None:
         self._sp = sp
@@ -57,9 +57,9 @@ class SilentMembers:
         shown: str,
         seconds_max: float,
     ) -> dict[str, CodedText]:
-        """What to tell, by what it is about. away: who does not answer. shown: the time now, for people.
+        """Return alarm texts, by key, for members silent over `seconds_max`. away: unreachable members.
 
-        Whoever was told before stays told until it is back, also after this node was started again.
+        shown: the current time as text. An alarm stays until the member is back, even across restarts.
         """
         traffic, now = int(setting(connection, "traffic") or 0), self._seconds()
         before, self._silent = self._silent, {}

@@ -1,9 +1,6 @@
-"""The same metrics by OpenTelemetry's protocol (OTLP over HTTP), to a collector that the operator names.
+"""Export the node's metrics to an OpenTelemetry collector, by OTLP over HTTP.
 
-    collector_of(settings)                 where they go; None where there is no [telemetry]
-    send_metrics(collector, sampler)       sends them until cancelled
-
-The library is the extra `opentelemetry`, and is imported only where node.toml has the section.
+The library is the extra `opentelemetry`, and is imported only if node.toml has a [telemetry] section.
 """
 
 import asyncio
@@ -30,7 +27,7 @@ log = structlog.get_logger(__name__)
 
 
 class Collector:
-    """Who gets the metrics. Raises SettingsError where the library or the token is missing."""
+    """Exporter of metrics to an OpenTelemetry collector. Raises SettingsError without library or token."""
 
     def __init__(self, sp: str, wanted: TelemetrySettings) -> None:
         try:
@@ -44,7 +41,7 @@ class Collector:
         self._exporter = OTLPMetricExporter(_whole(wanted.url), headers=_headers(wanted))
 
     def take(self, status: NodeStatus) -> bool:
-        """Send the metrics, in a thread; whether the collector has taken them."""
+        """Send the metrics, blocking, and return whether the collector accepted them."""
         from opentelemetry.sdk.metrics import export  # noqa: PLC0415 - optional: it is there, as the exporter is
         from opentelemetry.sdk.resources import Resource  # noqa: PLC0415 - as above
         from opentelemetry.sdk.util.instrumentation import InstrumentationScope  # noqa: PLC0415 - as above
@@ -59,17 +56,17 @@ class Collector:
         return self._exporter.export(data) is export.MetricExportResult.SUCCESS
 
     def close(self) -> None:
-        """Send no more, and end what is being tried again."""
+        """Shut down the exporter and abandon its retries."""
         self._exporter.shutdown()
 
 
 def collector_of(settings: NodeSettings) -> Collector | None:
-    """Where the metrics go; None where there is no [telemetry]. Raises SettingsError."""
+    """Build the OpenTelemetry exporter; None without a [telemetry] section. Raises SettingsError."""
     return Collector(settings.sp, settings.telemetry) if settings.telemetry is not None else None
 
 
 async def send_metrics(collector: Collector | None, sampler: Sampler) -> None:
-    """Send them until cancelled; at once over where nobody is to get them. What is not taken is left out."""
+    """Export metrics periodically until cancelled, dropping failed ones. Do nothing without exporter."""
     if collector is None:
         return
     try:

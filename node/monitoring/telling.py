@@ -1,4 +1,4 @@
-"""Tells people of a node's alarms: looks what is new, and sends it until each receiver has taken it."""
+"""Poll a node's alarms, and send notices of changes until each receiver has accepted them."""
 
 import asyncio
 import os
@@ -28,13 +28,13 @@ log = structlog.get_logger(__name__)
 
 
 async def tell_people(settings: NodeSettings, time_zone: str, sampler: Sampler) -> None:
-    """Tell them until cancelled; at once over where nobody is to be told. time_zone: of the market."""
+    """Send alarm notices until cancelled; return at once if no receiver is configured."""
     if receivers := receivers_of(settings.alarms, time_zone):
         await Telling(settings.sp, settings.data_folder / BOOK_FILE, receivers, sampler).run()
 
 
 class Telling:
-    """path: of the file that remembers what was told. pause: before a notice is sent again, at first."""
+    """Sender of alarm notices, with retries. path: its state file. pause: the first retry delay."""
 
     def __init__(
         self,
@@ -56,7 +56,7 @@ class Telling:
         self._turn = asyncio.Lock()
 
     async def run(self) -> None:
-        """Look and send until cancelled."""
+        """Poll the alarms and send notices until cancelled."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._look(), name="alarms for people")
             for name, send in self._receivers.items():

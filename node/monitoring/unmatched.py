@@ -1,4 +1,4 @@
-"""Trades that are open while their deadline comes near, by trade date and relationship."""
+"""Alarms for trades still open near their deadline, per trade date and relationship."""
 
 import datetime
 import sqlite3
@@ -22,7 +22,7 @@ _DAY = datetime.timedelta(days=1)
 def unmatched(
     connection: sqlite3.Connection, handlers: Handlers, now: datetime.datetime, before: datetime.timedelta
 ) -> dict[str, CodedText]:
-    """What to tell, by what it is about. now: by the network's clock. before: how long before a deadline."""
+    """Return alarms, by key, for open trades within `before` of a deadline. now: network local time."""
     contract = handlers.deferral.contract(entries_archived(connection))
     now = now.replace(tzinfo=ZoneInfo(handlers.register.now.time_zone))
     return dict(_near(connection, handlers, contract, now, before)) if contract is not None else {}

@@ -1,4 +1,4 @@
-"""Tells a person in time what the clock shows: open trades near a deadline, and who should have spoken."""
+"""Raise time-based alarms: open trades near a deadline, silent parties and expiring certificates."""
 
 import asyncio
 import datetime
@@ -29,7 +29,7 @@ log = structlog.get_logger(__name__)
 
 
 class Watch:
-    """Looks regularly. current: the settings, with the clients of the moment. now, seconds: two clocks."""
+    """Periodic checker of time-based alarms. current: returns the settings. seconds: a monotonic clock."""
 
     def __init__(
         self,
@@ -50,19 +50,19 @@ class Watch:
         self._habits = ClientHabits()
 
     async def run(self, caught_up: asyncio.Event, look_seconds: float) -> None:
-        """Look until cancelled, once the node knows what the others know."""
+        """Check periodically until cancelled, starting once the node has caught up with the ledger."""
         await caught_up.wait()
         while True:
             await self.look()
             await asyncio.sleep(look_seconds)
 
     async def look(self) -> None:
-        """Raise what is to be raised, and end what is over."""
+        """Run all checks once, raising new alarms and clearing those that are over."""
         settings, network = self._current(), self._handlers.register.now
         now = on_the_clock(self._now(), network.time_zone).replace(tzinfo=None)
         try:
             silent = await asyncio.to_thread(self._habits.silent, settings, network, now)
-        except (StoreError, sqlite3.Error) as error:  # read beside the writer: the next look does it
+        except (StoreError, sqlite3.Error) as error:  # the next check retries
             log.warning("whether clients are silent cannot be told", reason=str(error))
             return
         ending = await asyncio.to_thread(certificate_faults, settings)

@@ -1,10 +1,8 @@
-"""The configurations of an embedded nats-server, written out from a few settings.
+"""Generation of the embedded nats-server's configuration files, on which node.nats.process runs it.
 
-    server_config      a member of the cluster, as it serves
-    examining_config   the same store, cut off from everybody: to look at what it holds
-    asking_config      no store at all, in the cluster: to ask the others while the own server is down
-
-Each is complete; node.nats.process runs a server on it.
+server_config      normal operation as a cluster member
+examining_config   the same store in isolation, to inspect its contents
+asking_config      in the cluster without a store, to query the peers while the own server is down
 """
 
 import json
@@ -31,13 +29,13 @@ _SECRET = re.compile(r"[A-Za-z0-9_-]{16,128}")
 
 @dataclass(frozen=True, slots=True)
 class ServerSettings:
-    """One embedded server.
+    """The settings of one embedded nats-server.
 
-    name: of the SP, unique in the cluster. directory: its own, for store, log and configuration. ports: TCP;
-    client and monitoring listen on loopback alone, the cluster on `cluster_host`. cluster: the name that all
-    members share, made of the network's id. cluster_secret: shared by the members. routes: host:port of the
-    others' cluster ports; none for a network of one member. binary: None finds the installed one. stream: the
-    one that no client of this server may delete.
+    name: the SP's, unique in the cluster. directory: for its store, log and configuration. The client and
+    monitoring ports listen on loopback only, the cluster port on `cluster_host`. cluster: the shared name,
+    derived from the network's id. cluster_secret: shared by the members. routes: host:port of the other
+    members' cluster ports. binary: None finds the installed one. stream: the stream that clients may not
+    delete.
     """
 
     name: str
@@ -54,17 +52,17 @@ class ServerSettings:
 
     @property
     def route_file(self) -> Path:
-        """Key and certificate of the server, for its routes. They are encrypted where this file is there."""
+        """The file with the server's TLS key and certificate. Routes are encrypted if it exists."""
         return self.directory / ROUTE_FILE
 
     @property
     def members_file(self) -> Path:
-        """Whose servers are let in."""
+        """The file with the certificates of the members whose servers may connect."""
         return self.directory / "members.pem"
 
 
 def settings_problems(settings: ServerSettings) -> Iterator[str]:
-    """What would not stand in a configuration file as it is meant."""
+    """Yield a sentence for each setting that cannot be written safely into a nats-server configuration."""
     if not (_NAME.fullmatch(settings.name) and _NAME.fullmatch(settings.cluster)):
         yield "names of server and cluster are letters, digits, _ and -, at most 64"
     if settings.routes and not _SECRET.fullmatch(settings.cluster_secret):
@@ -75,7 +73,7 @@ def settings_problems(settings: ServerSettings) -> Iterator[str]:
 
 
 def server_config(settings: ServerSettings, password: str) -> str:
-    """The text of nats.conf. It holds secrets: write it with mode 0600."""
+    """Return the text of nats.conf. It contains secrets: write it with mode 0600."""
     lines = [
         f"server_name: {_quoted(settings.name)}",
         f'listen: "127.0.0.1:{settings.client_port}"',
@@ -89,9 +87,9 @@ def server_config(settings: ServerSettings, password: str) -> str:
 
 
 def examining_config(settings: ServerSettings, password: str) -> str:
-    """The text of examining.conf: the own store on ports nobody knows, with a route that leads nowhere.
+    """Return the text of examining.conf, which runs the server's store on random ports without peers.
 
-    Without a quorum it can neither lead nor take part, and no client of the node finds it.
+    Without a quorum the server can neither lead nor vote, and the node's clients cannot find it.
     """
     lines = [
         f"server_name: {_quoted(settings.name)}",
@@ -105,7 +103,7 @@ def examining_config(settings: ServerSettings, password: str) -> str:
 
 
 def asking_config(settings: ServerSettings, password: str) -> str:
-    """The text of asking.conf: in the cluster under another name, without JetStream."""
+    """Return the text of asking.conf, which joins the cluster under another name without JetStream."""
     lines = [
         f"server_name: {_quoted(f'{settings.name}-asks')}",
         *_on_any_ports(settings),
@@ -129,9 +127,9 @@ def _common(settings: ServerSettings, stem: str, password: str) -> list[str]:
 
 
 def _denied(settings: ServerSettings) -> str:
-    """What even the node may not ask for: a slip of its operator would stop the ledger for all members.
+    """Return the permission that denies deleting the stream, which would stop the ledger for all members.
 
-    A server cannot deny it to the others: nats-server checks no request that comes over a route.
+    It binds only local clients: nats-server does not check requests that arrive over a route.
     """
     if settings.stream is None:
         return ""

@@ -1,8 +1,8 @@
-"""A push consumer on a stream, with flow control and heartbeats, whose order is checked message by message.
+"""A JetStream push consumer with flow control and heartbeats, which checks the order of every message.
 
-Two numbers come with each message. The consumer's own must rise by one, or something was lost on the way and
-the feed is made anew. The stream's must rise by one too, or the engine no longer has what lies between: that
-is a gap, and no reading again will fill it from this server.
+Each message has two sequence numbers. If the consumer's does not rise by one, a message was lost in transit
+and a new feed is made. If the stream's does not, the server no longer has the blocks between: that is a gap,
+which rereading cannot fill.
 """
 
 import asyncio
@@ -23,13 +23,13 @@ _NANOSECONDS = 1_000_000_000
 
 
 class FeedLostError(Exception):
-    """Nothing more will come, or something was lost on the way: make a new feed from the last sequence."""
+    """The ledger feed went silent or dropped a message: open a new one from the last sequence."""
 
 
 class Feed:
-    """One consumer, from just after sequence `after`.
+    """A JetStream consumer that delivers ledger blocks in order, starting after sequence `after`.
 
-    path: stream and consumer name, for the API. request: what makes the consumer.
+    path: the stream and consumer name in the API. request: the API request that creates the consumer.
     """
 
     def __init__(self, client: Client, stream: str, after: int) -> None:
@@ -44,13 +44,13 @@ class Feed:
         self.request = {"stream_name": stream, "config": self._config()}
 
     async def open(self) -> None:
-        """Subscribe, so that nothing is missed once the consumer is made."""
+        """Subscribe to the inbox before the consumer is created, so that no message is missed."""
         self._subscription = await self._client.subscribe(
             self._inbox, cb=self._queue.put, pending_bytes_limit=0
         )
 
     async def next(self) -> tuple[int, bytes]:
-        """The next sequence and block; FeedLostError after silence or a loss, LedgerGapError at a gap."""
+        """Return the next sequence and block. Raises FeedLostError, or LedgerGapError at a gap."""
         while True:
             message = await self._message()
             if message.headers and "Status" in message.headers:
@@ -60,11 +60,11 @@ class Feed:
             return self._sequence, message.data
 
     def interrupt(self, reason: str) -> None:
-        """Have `next` raise FeedLostError once what has arrived is read."""
+        """Make `next` raise FeedLostError once the messages already received have been read."""
         self._queue.put_nowait(FeedLostError(reason))
 
     async def close(self) -> None:
-        """Stop; the server forgets the consumer by itself."""
+        """Unsubscribe. The server removes the idle consumer by itself."""
         if self._subscription is not None:
             with suppress(nats.errors.Error):
                 await self._subscription.unsubscribe()

@@ -1,9 +1,6 @@
-"""What the guard reads out of a server's monitoring: pure functions on the objects that it answers with.
+"""Pure functions that interpret a nats-server's monitoring responses for the watchdog.
 
-    copy_in(jsz, stream) -> Copy | None        what this server holds of the stream
-    damage(copy) -> str | None                 why that cannot be right
-
-Nothing here asks whether a follower is `current`: followers say no of each other for ever, also in health.
+A follower's `current` flag is not used: healthy followers permanently report it as false for each other.
 """
 
 import re
@@ -19,10 +16,10 @@ _CORRUPT = re.compile(r"corrupt|checksum|bad magic|unexpected EOF", re.IGNORECAS
 
 @dataclass(frozen=True, slots=True)
 class Copy:
-    """One server's copy of the stream.
+    """The state of one nats-server's copy of the ledger stream.
 
-    messages: how many it has. first, last: their sequences. deleted: how many are missing between. lost: how
-    many it knows to have lost. leader: the name of the stream's leader as this server knows it, "" if none.
+    messages: their count. first, last: their sequences. deleted: how many are missing between. lost: how many
+    the server knows it has lost. leader: the stream leader's name as this server knows it, or "".
     """
 
     messages: int
@@ -35,7 +32,7 @@ class Copy:
 
 
 def copy_in(jetstream: Mapping[str, Any], stream: str) -> Copy | None:
-    """The copy in an answer of /jsz?accounts=true&streams=true&config=true; None where there is none."""
+    """Return a stream's state from /jsz?accounts=true&streams=true&config=true; None if it is absent."""
     for account in jetstream.get("account_details") or ():
         for detail in account.get("stream_detail") or ():
             if detail.get("name") == stream:
@@ -44,7 +41,7 @@ def copy_in(jetstream: Mapping[str, Any], stream: str) -> Copy | None:
 
 
 def others_than(stream: str, jetstream: Mapping[str, Any]) -> tuple[str, ...]:
-    """The names of all other streams in such an answer."""
+    """Return the names of all streams except `stream` in a nats-server's /jsz response."""
     accounts = jetstream.get("account_details") or ()
     details = [detail for account in accounts for detail in account.get("stream_detail") or ()]
     return tuple(sorted({str(detail.get("name")) for detail in details} - {stream}))
@@ -65,9 +62,9 @@ def _copy(detail: Mapping[str, Any]) -> Copy:
 
 
 def damage(copy: Copy, first: int = FIRST_SEQUENCE) -> str | None:
-    """Why a copy is damaged, whatever others hold; None where it holds all from `first` to its last.
+    """Describe the blocks that a stream copy lacks between `first` and its end; None if it lacks none.
 
-    A copy that only ends too early is none: a server that was killed gets the rest from its peers.
+    A copy that merely ends early is not damaged: the server gets the rest from its peers.
     """
     if copy.lost:
         return f"the server has lost {copy.lost} blocks that it can name"
@@ -80,17 +77,17 @@ def damage(copy: Copy, first: int = FIRST_SEQUENCE) -> str | None:
 
 
 def is_off(jetstream: Mapping[str, Any]) -> bool:
-    """Whether JetStream is not enabled, or has switched itself off, as for want of room."""
+    """Return whether JetStream is disabled or has disabled itself, as it does on a full disk."""
     return bool(jetstream.get("disabled"))
 
 
 def illness(health: Mapping[str, Any]) -> str | None:
-    """What the full health check finds wrong; None where all is well."""
+    """Return the error in a nats-server's /healthz response; None if it is healthy."""
     if health.get("status") == "ok":
         return None
     return str(health.get("error") or health.get("status") or "the health check says nothing")
 
 
 def names_corruption(text: str) -> bool:
-    """Whether a server's log line or health text speaks of damaged files."""
+    """Return whether a nats-server's log line or health text reports corrupt files."""
     return _CORRUPT.search(text) is not None

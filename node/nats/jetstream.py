@@ -1,11 +1,8 @@
 """The ledger on NATS JetStream: one replicated file stream that is never purged.
 
-    async with JetStreamLedger(settings) as ledger: ...     see node.ledger.ledger.Ledger
-
-On entering it connects, makes the stream if it is not there yet, and refuses settings that could lose blocks
-(node.nats.stream_settings). Reading uses a push consumer with flow control and heartbeats, made anew whenever
-anything about it is in doubt; what it delivers counts only in unbroken order. A node's own server serves it
-wherever that has a copy (node.nats.near_feed).
+Entering JetStreamLedger connects, creates the stream if it is missing, and rejects settings that could lose
+blocks (node.nats.stream_settings). Blocks are read in unbroken order by a push consumer that is recreated on
+any doubt, from the node's own server if that has a copy (node.nats.near_feed).
 """
 
 import asyncio
@@ -40,7 +37,7 @@ from node.nats.stream_settings import (
 )
 
 APPEND_SECONDS = 3.0
-SAY_AGAIN_SECONDS = (0.5, 1.0)  # a leader that steps down forgets what it has not put in order yet
+SAY_AGAIN_SECONDS = (0.5, 1.0)  # a leader that steps down drops blocks that are not yet ordered
 REQUEST_SECONDS = 1.0
 REWIND_SECONDS = 15.0  # how long a new leader may take to know of its last block
 RECONNECT_SECONDS = 0.2
@@ -57,7 +54,7 @@ log = structlog.get_logger(__name__)
 
 
 class ApiError(LedgerUnavailableError):
-    """JetStream said no. code: its err_code."""
+    """The JetStream API returned an error. code: its err_code."""
 
     def __init__(self, error: dict[str, Any]) -> None:
         super().__init__(str(error.get("description", "no description")))
@@ -65,17 +62,16 @@ class ApiError(LedgerUnavailableError):
 
 
 class SilentError(LedgerUnavailableError):
-    """Somebody was asked and has not answered in time. It may have done what was asked, or never will."""
+    """A NATS request timed out. It may or may not have been carried out."""
 
 
 @dataclass(frozen=True, slots=True)
 class LedgerSettings:
-    """Where the ledger is.
+    """The settings for connecting to the ledger's JetStream stream.
 
-    servers: URLs, nats://host:port. stream: its name. sp: this node's name; it publishes on ledger.<sp>.
-    replicas: 1, 3 or 5. monitoring: http URL of the server's monitoring, None if there is none to ask.
-    create: make the stream if absent; a node that already holds blocks says no. wait_seconds: how long to
-    wait at the start for servers and their quorum.
+    servers: URLs, nats://host:port. sp: this node's name; it publishes on ledger.<sp>. replicas: 1, 3 or 5.
+    monitoring: the server's monitoring URL, if any. create: create a missing stream; False once the node
+    holds blocks. wait_seconds: how long to wait at startup for the servers and their quorum.
     """
 
     servers: tuple[str, ...]
@@ -90,7 +86,7 @@ class LedgerSettings:
 
 
 class JetStreamLedger:
-    """A connection to the ledger, for use with `async with`. is_gone: the servers say that there is none."""
+    """The Ledger on NATS JetStream; use with `async with`. is_gone: the servers report no such stream."""
 
     def __init__(self, settings: LedgerSettings) -> None:
         self._settings = settings
@@ -116,7 +112,7 @@ class JetStreamLedger:
         await self._disconnect()
 
     async def append(self, block: bytes, message_id: str, read: int | None = None) -> int:
-        """See Ledger. What is not acknowledged soon is said again; the engine keeps one of it."""
+        """Append a block and return its sequence. Resends on timeout; JetStream drops duplicates."""
         headers = {"Nats-Msg-Id": message_id, **await self._fence.condition(read)}
         for seconds in SAY_AGAIN_SECONDS:
             with suppress(SilentError):
@@ -124,11 +120,14 @@ class JetStreamLedger:
         return self._fence.passed(await self._publish(block, headers, APPEND_SECONDS))
 
     async def append_after(self, sequence: int, block: bytes) -> None:
-        """Append `block` if `sequence` is the last one, else LedgerUnavailableError. For refilling."""
+        """Append a block only if `sequence` is the last, to refill a stream.
+
+        Raises LedgerUnavailableError.
+        """
         await self._publish(block, {"Nats-Expected-Last-Sequence": str(sequence)}, APPEND_SECONDS)
 
     async def read(self, after: int) -> AsyncGenerator[tuple[int, bytes], None]:
-        """See Ledger."""
+        """Yield sequence and bytes of each block after `after`, forever. Raises LedgerGapError."""
         pause = RECONNECT_SECONDS
         while True:
             feed = None
@@ -150,16 +149,16 @@ class JetStreamLedger:
             pause = min(2 * pause, RESUME_SECONDS_MAX)
 
     async def head(self) -> int:
-        """See Ledger."""
+        """Return the sequence of the stream's last block. Raises LedgerUnavailableError."""
         info = await self._stream_info()
         return int(info["state"]["last_seq"])
 
     async def ask(self, sp: str, question: bytes) -> bytes:
-        """See Ledger."""
+        """Send an off-ledger request to a member and return its response. Raises LedgerUnavailableError."""
         return await self._asked(f"peer.{sp}", question, REQUEST_SECONDS, None)
 
     async def answer(self, sp: str, answerer: Answerer) -> None:
-        """See Ledger."""
+        """Respond to other members' off-ledger requests to this node, `sp`, until cancelled."""
         subscription = await self._client.subscribe(f"peer.{sp}")
         try:
             async for message in subscription.messages:
@@ -169,7 +168,7 @@ class JetStreamLedger:
                 await subscription.unsubscribe()
 
     async def check(self) -> tuple[Finding, ...]:
-        """See Ledger."""
+        """Return the problems in the server's version and settings and in the stream's settings."""
         info = await self._stream_info()
         version = self._client.connected_server_version
         return (
@@ -279,7 +278,7 @@ class JetStreamLedger:
         return await self._request(f"$JS.API.{subject}", json.dumps(body).encode(), REQUEST_SECONDS, None)
 
     async def _request(self, subject: str, body: bytes, seconds: float, headers: Headers) -> dict[str, Any]:
-        """The answer of JetStream, else LedgerUnavailableError, of the kind ApiError if it said no."""
+        """Return JetStream's response. Raises LedgerUnavailableError, or ApiError for an error response."""
         try:
             answer: dict[str, Any] = json.loads(await self._asked(subject, body, seconds, headers))
         except ValueError as error:
@@ -300,12 +299,12 @@ class JetStreamLedger:
         return message.data
 
     async def _interrupt_feeds(self) -> None:
-        """After a reconnection the server has often forgotten its consumers: do not wait for that to show."""
+        """Interrupt the feeds after a reconnection, as the server has often lost their consumers."""
         for feed in self._feeds:
             feed.interrupt("the connection was lost")
 
     async def _note_trouble(self, error: Exception) -> None:
-        """Keep what the client says while it tries to connect: it is the reason if it does not succeed."""
+        """Remember the client's latest connection error, to report if connecting fails."""
         if self._trouble != described(error):
             self._trouble = described(error)
             log.info("trouble with the connection to the ledger", reason=self._trouble)
@@ -317,17 +316,16 @@ def _log_waiting(state: RetryCallState) -> None:
 
 
 def described(error: BaseException) -> str:
-    """An error's kind and text, for logs and messages."""
+    """Format an exception's type and text for logs and messages."""
     return f"{type(error).__name__} {error}".strip()
 
 
 class Fence:
-    """A node publishes nothing before it has read all that it has published before, in this life or another.
+    """A check that keeps a node from publishing until it has read all of its own earlier blocks.
 
-    How far the ledger goes is told by one server, and one that has just lost its data may say that it is
-    empty. So the first block of a life is put in order only where the last of this node's blocks on the
-    ledger is one that it has read: most of the servers judge that, as they put it in order. Then the fence
-    stands no more. api: asks the JetStream API.
+    The ledger's length comes from one server, which may report it as empty after losing its data. So the
+    first block after a start is conditional: the majority accepts it only if the node has read its own last
+    block. After that the fence is lifted. api: calls the JetStream API.
     """
 
     def __init__(self, stream: str, subject: str, api: Api) -> None:
@@ -337,10 +335,10 @@ class Fence:
         self._stands = True
 
     async def condition(self, read: int | None) -> dict[str, str]:
-        """The headers by which a block is put in order only if nothing of this node's stands after `read`.
+        """Return headers that let an append succeed only if this node has no block after sequence `read`.
 
-        None at all where they are not needed any more, or nobody asks for it. Raises LedgerUnavailableError
-        where it is known already that something does.
+        Empty once the fence is lifted, or if `read` is None. Raises LedgerUnavailableError if such a block is
+        already known.
         """
         if read is None or not self._stands:
             return {}
@@ -351,9 +349,9 @@ class Fence:
         return {"Nats-Expected-Last-Subject-Sequence": str(last)}
 
     def passed(self, sequence: int) -> int:
-        """A block of this life is in order, at `sequence`, which is given back: the fence stands no more.
+        """Lift the fence after a successful append, and return `sequence` unchanged.
 
-        Whoever publishes beside this node from now on is found out by the number of its block.
+        From then on, a second publisher under this node's name is detected by its block numbers.
         """
         self._stands = False
         return sequence

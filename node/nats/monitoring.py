@@ -1,8 +1,6 @@
-"""What a nats-server says of itself at its monitoring URL: JSON objects, over HTTP.
+"""Fetching JSON from a nats-server's HTTP monitoring endpoints (docs.nats.io, "Monitoring NATS").
 
-    await monitored(url, "/varz")       docs.nats.io, "Monitoring NATS"
-
-What the objects say is read in node.nats.health and node.nats.stream_settings.
+node.nats.health and node.nats.stream_settings interpret the responses.
 """
 
 import asyncio
@@ -21,7 +19,7 @@ _DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 async def monitored(url: str, path: str) -> dict[str, Any]:
-    """The JSON object at `path`, also where it comes with an error status; OSError or ValueError."""
+    """Fetch the JSON object at `path`, even with an error status. Raises OSError or ValueError."""
     return await asyncio.to_thread(_fetched, f"{url}{path}")
 
 
@@ -41,7 +39,7 @@ def _fetched(url: str) -> dict[str, Any]:
 
 
 def peer_id(name: str) -> str:
-    """How Raft calls the server of this name: a leader that has never seen it knows no other name."""
+    """Return a server's Raft peer id, the only name known to a leader that has never seen the server."""
     return "".join(_DIGITS[byte % len(_DIGITS)] for byte in hashlib.sha256(name.encode()).digest()[:8])
 
 

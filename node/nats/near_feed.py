@@ -1,9 +1,8 @@
-"""A feed that this node's own server serves, so that no other member's stop is felt here.
+"""A ledger feed served by this node's own nats-server, so that another member's outage does not stall it.
 
-The engine puts a consumer on one of the servers that hold the stream, whichever it likes. One on another
-member's server ends with that server, and its reader hears of it by silence alone: three seconds in which
-nobody here is answered. So a consumer that has come to lie elsewhere is given up and made again, until one
-lies here. A server without a copy of the stream can serve none; its node takes what it gets.
+JetStream places a consumer on any server that holds the stream. If that server stops, the reader notices only
+after three seconds of silence. So a remote consumer is recreated until it lands on the local server. A node
+whose server has no copy of the stream accepts a remote one.
 """
 
 import asyncio
@@ -18,8 +17,8 @@ from node.ledger.ledger import LedgerUnavailableError
 from node.nats.feed import Feed
 from node.nats.monitoring import peer_id
 
-ATTEMPTS_MAX = 16  # one of three is near: all of them are elsewhere once in 650 times
-AGAIN_SECONDS = 30.0  # a feed that still lies elsewhere is read for so long, then made anew
+ATTEMPTS_MAX = 16  # one in three is local, so all attempts fail once in 650 times
+AGAIN_SECONDS = 30.0  # a remote feed is read for this long, then recreated
 
 log = structlog.get_logger(__name__)
 
@@ -27,9 +26,9 @@ Api = Callable[[str, dict[str, Any]], Awaitable[dict[str, Any]]]
 
 
 async def near_feed(client: Client, stream: str, after: int, api: Api) -> Feed:
-    """A new feed from just after sequence `after`, ready to be read.
+    """Open a feed of the blocks after sequence `after`, on this node's own server if possible.
 
-    api: asks the JetStream API; what it raises is raised.
+    api: calls the JetStream API; its exceptions propagate.
     """
     here = str(client._server_info.get("server_name"))  # it changes where a client has several to choose from
     if not holds(await api(f"STREAM.INFO.{stream}", {}), here):
@@ -55,7 +54,7 @@ async def near_feed(client: Client, stream: str, after: int, api: Api) -> Feed:
 
 
 async def _made(client: Client, stream: str, after: int, api: Api) -> tuple[Feed, str | None]:
-    """A feed, and the name of the server that serves it; None where servers form no cluster."""
+    """Create a feed, and return it with the name of its server; that is None without a cluster."""
     feed = Feed(client, stream, after)
     try:
         await feed.open()
@@ -67,7 +66,7 @@ async def _made(client: Client, stream: str, after: int, api: Api) -> tuple[Feed
 
 
 def holds(info: Mapping[str, Any], server: str) -> bool:
-    """Whether a server is one of those that hold the stream. A leader may not know its name yet."""
+    """Return whether STREAM.INFO lists `server`, by name or peer id, as holding the stream."""
     cluster = info.get("cluster") or {}
     replicas = cluster.get("replicas") or ()
     return (
@@ -78,11 +77,10 @@ def holds(info: Mapping[str, Any], server: str) -> bool:
 
 
 def is_of_leader(info: Mapping[str, Any]) -> bool:
-    """Whether an answer about the stream is its leader's, which has put in order all that others have.
+    """Return whether a STREAM.INFO response comes from the stream's leader, and so is up to date.
 
-    What is left of a stream at a minority answers for itself alone. So may, for some seconds after its start,
-    the server that the stream was made on, even where it has lost its copy and others lead. Who answers is
-    not among its own replicas.
+    A server in a minority responds for itself only. So may the stream's original server just after its start,
+    even if it has lost its copy. A responder never lists itself among the replicas.
     """
     if (cluster := info.get("cluster")) is None:
         return True

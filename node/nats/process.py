@@ -1,14 +1,9 @@
-"""One nats-server process on one configuration file, without supervision.
+"""One unsupervised nats-server process on one configuration file. node.nats.server supervises one.
 
-    process = NatsProcess(binary, directory / "nats.conf")      nats.pid and nats.log lie beside it
-    await process.start(ready, seconds) ... await process.stop()
-
-    ServerError
-    ├── ServerSettingsError  a setting cannot be used; the text names it
-    ├── ServerMissingError   no binary, or too old
-    └── ServerStartError     it ended or did not answer; the text shows its last log line
-
-node.nats.server supervises one.
+ServerError
+├── ServerSettingsError  a setting is invalid; the message names it
+├── ServerMissingError   the binary is missing or too old
+└── ServerStartError     it exited or did not respond; the message has its last log line
 """
 
 import asyncio
@@ -36,15 +31,15 @@ Ready = Callable[[], Coroutine[Any, Any, None]]
 
 
 class ServerError(YakujoError):
-    """The embedded nats-server cannot do its work."""
+    """Base class of failures of the embedded nats-server."""
 
 
 class ServerSettingsError(ServerError):
-    """A setting cannot be used."""
+    """A setting of the embedded nats-server is invalid."""
 
 
 class ServerMissingError(ServerError):
-    """There is no nats-server to run, or not a usable one."""
+    """The nats-server binary is missing or too old."""
 
 
 class ServerStartError(ServerError):
@@ -54,7 +49,7 @@ class ServerStartError(ServerError):
 
 
 class NatsProcess:
-    """A nats-server on `config`, which names a log and a pid file beside itself with its own stem."""
+    """A nats-server process that runs on the file `config`, with its log and pid file beside that."""
 
     def __init__(self, binary: Path, config: Path) -> None:
         self._binary = binary
@@ -68,9 +63,9 @@ class NatsProcess:
         return process.pid if process is not None and process.returncode is None else None
 
     async def start(self, ready: Ready, seconds: float) -> None:
-        """Start it and wait until `ready` returns: ServerStartError if it ends before, or takes longer.
+        """Start the server and await `ready`. Raises ServerStartError if it exits or times out first.
 
-        An orphan on the same configuration is ended first: two on one store would destroy it.
+        An orphan on the same configuration is stopped first: two servers would destroy one store.
         """
         await self.end_orphan()
         await self._run()
@@ -88,7 +83,7 @@ class NatsProcess:
             waiting.cancel()
 
     async def end_orphan(self) -> None:
-        """End a server on this configuration that outlived the daemon which started it."""
+        """Stop a server on this configuration that outlived the daemon that started it."""
         await end_orphan(self._config.with_suffix(".pid"), str(self._config), STOP_SECONDS)
 
     async def _run(self) -> None:
@@ -106,20 +101,20 @@ class NatsProcess:
         )
 
     async def wait(self) -> int:
-        """Return when it has ended: its exit code, negative for a signal."""
+        """Wait for the server to exit, and return its exit code, which is negative for a signal."""
         assert self._process is not None, "only what was started can end"
         return await self._process.wait()
 
     def read_again(self) -> None:
-        """Have it read its configuration again; connections stay (docs.nats.io, "Configuration Reload")."""
+        """Make the server reload its configuration without dropping connections (SIGHUP)."""
         if self._process is not None and self.pid is not None:
             self._process.send_signal(signal.SIGHUP)
 
     async def hand_over(self) -> None:
-        """Have it lead nothing any more and end: others lead before it is gone, and feel nothing of it.
+        """Make the server transfer its leaderships and exit, so that other members see no outage.
 
-        In its lame duck mode it gives away all that it leads, takes part for another second, so that its
-        followers know of it, and ends once it has no clients (docs.nats.io, "Lame Duck Mode").
+        In lame duck mode it gives up all that it leads, stays for a second so that its followers learn of it,
+        and exits once it has no clients (docs.nats.io, "Lame Duck Mode").
         """
         if self._process is not None and self.pid is not None:
             self._process.send_signal(signal.SIGUSR2)
@@ -128,7 +123,7 @@ class NatsProcess:
                     await self._process.wait()
 
     async def stop(self) -> None:
-        """End it, first politely, so that it closes its store."""
+        """Terminate the server so that it closes its store, and kill it after STOP_SECONDS."""
         process = self._process
         if process is None or process.returncode is not None:
             return
@@ -141,7 +136,7 @@ class NatsProcess:
             await process.wait()
 
     async def answers_as(self, name: str, port: int) -> None:
-        """Return when the client port answers with the server's name, not another's that took the port."""
+        """Wait until `port` greets with the server name `name`, and not as another server on that port."""
         while True:
             with suppress(OSError, ValueError):
                 if await _greeting_name(port) == name:
@@ -149,7 +144,7 @@ class NatsProcess:
             await asyncio.sleep(READY_POLL_SECONDS)
 
     async def ports(self) -> dict[str, str]:
-        """The URLs that it has chosen, by kind: nats, monitoring, cluster. Returns when it serves them.
+        """Wait for and return the URLs that the server chose, by kind: nats, monitoring, cluster.
 
         For a configuration with port -1 and `ports_file_dir` (docs.nats.io, server configuration).
         """
@@ -160,7 +155,7 @@ class NatsProcess:
             await asyncio.sleep(READY_POLL_SECONDS)
 
     def last_log_line(self) -> str:
-        """The last line of its log that is worth an operator's eye."""
+        """Return the last error line of the server's log, or else its last line."""
         try:
             with self._config.with_suffix(".log").open("rb") as file:
                 file.seek(max(0, file.seek(0, 2) - LOG_TAIL_BYTES))
@@ -172,7 +167,7 @@ class NatsProcess:
 
 
 async def usable_binary(settings: ServerSettings) -> Path:
-    """The nats-server that would be run. Raises ServerMissingError where there is none, or an old one."""
+    """Return the path of the nats-server to run. Raises ServerMissingError if it is missing or too old."""
     binary = _binary(settings)
     await _check_version(binary)
     return binary

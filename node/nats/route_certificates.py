@@ -1,13 +1,12 @@
-"""What the members' nats-servers recognise one another by, without an authority that somebody must run.
+"""TLS certificates by which members' nats-servers authenticate each other, without a central authority.
 
-Members know each other's signing keys, from the network file and the acts since. So each member's key
-certifies that member's own server, and each server trusts the keys of all members:
+Members know each other's signing keys from the network file and governance acts. Each member's key certifies
+its own server, and each server trusts the keys of all members.
 
-    files = RouteFiles(server_settings, signing_keys)       files.write(members' keys)
-    route.pem     the server's private key, its certificate, and what leads to keys that others may know
-    members.pem   whom it lets in
+route.pem     the server's private key, its certificate, and the chain to keys that others may know
+members.pem   the trusted members' certificates
 
-Where these two lie in a server's folder, its configurations encrypt all routes (node.nats.config).
+If both files are in a server's folder, all its routes are encrypted (node.nats.config).
 """
 
 import datetime
@@ -37,9 +36,9 @@ _BETWEEN_MAX = 1  # certificates between a key that others trust and the server'
 
 
 class RouteFiles:
-    """Both files of one server. own: its member's signing keys, the newest last; each vouches for the next.
+    """A nats-server's TLS files for cluster routes. own: its member's signing keys, newest last.
 
-    Others may know the member by the one or the other while its key is being replaced.
+    Each key certifies the next, because others may know either one during a key rotation.
     """
 
     def __init__(self, server: ServerSettings, own: Sequence[Ed25519PrivateKey]) -> None:
@@ -47,9 +46,9 @@ class RouteFiles:
         self._own = own
 
     def write(self, members: Collection[Ed25519PublicKey], *, joining: bool) -> None:
-        """Make a new key and certificate, and let the servers of `members` in.
+        """Issue a new key and certificate for the server, and trust the servers of `members`.
 
-        joining: this node may know none of today's members yet, so it takes whoever has the cluster's secret.
+        joining: also trust anyone with the cluster secret, as a new node may not know the current members.
         """
         now = datetime.datetime.now(datetime.UTC)
         trusted = [*members, *([self._joining_key.public_key()] if joining else [])]
@@ -59,14 +58,14 @@ class RouteFiles:
         write_private(self._server.route_file, self._own_certificate(now))
 
     def remove(self) -> None:
-        """Leave the routes in clear."""
+        """Delete the TLS files, which leaves the routes unencrypted."""
         self._server.route_file.unlink(missing_ok=True)
         self._server.members_file.unlink(missing_ok=True)
 
     def renewal_is_due(self) -> bool:
-        """Whether half of the certificate's life is over, or there is none that can be read.
+        """Return whether the certificate is past half of its lifetime, or is unreadable.
 
-        Also where it begins later than now: it was made by a clock that was ahead and is corrected.
+        Also true if it starts in the future, because it was issued while the clock was ahead.
         """
         ends, life = certificate_ends(self._server.route_file), datetime.timedelta(days=LIFE_DAYS)
         if ends is None:
@@ -98,7 +97,7 @@ class RouteFiles:
 
 
 def certificate_ends(route_file: Path) -> datetime.datetime | None:
-    """When the certificate in a server's file ends; None where it cannot be used."""
+    """Return when the certificate in `route_file` expires; None if unreadable or not matching its key."""
     try:
         raw = route_file.read_bytes()
         certificate = x509.load_pem_x509_certificates(raw)[0]
@@ -109,7 +108,7 @@ def certificate_ends(route_file: Path) -> datetime.datetime | None:
 
 
 def route_file_fault(server: ServerSettings) -> str | None:
-    """What is wrong with the server's key and certificate, and what to do; None where there are none yet."""
+    """Return a problem with the server's TLS key file and its remedy; None if it is fine or absent."""
     path = server.route_file
     if not path.exists():
         return None
@@ -125,7 +124,7 @@ def route_file_fault(server: ServerSettings) -> str | None:
 
 
 def hosts_of(server: ServerSettings) -> list[str]:
-    """By which others may reach this server: all that it knows, for it cannot tell its own among them."""
+    """Return all cluster hosts for the server's certificate, since it cannot tell which is its own."""
     return sorted({server.cluster_host, *(route.rpartition(":")[0].strip("[]") for route in server.routes)})
 
 
@@ -137,7 +136,7 @@ def _name_of(host: str) -> x509.GeneralName:
 
 
 def _vouched(key: Ed25519PublicKey, by: Ed25519PrivateKey, now: datetime.datetime) -> x509.Certificate:
-    """That the owner of `key` may certify servers."""
+    """Return a certificate that lets the owner of `key` certify servers."""
     may_certify = x509.BasicConstraints(ca=True, path_length=_BETWEEN_MAX)
     return _begun(key, by, now).add_extension(may_certify, critical=True).sign(by, None)
 

@@ -1,4 +1,4 @@
-"""Why this node's nats-server cannot connect to another member's, out of its log, in plain words."""
+"""Plain explanations, from the nats-server's log, of why it cannot connect to another member's server."""
 
 import re
 from collections.abc import Iterable
@@ -25,7 +25,7 @@ _WHY = {
 
 
 def route_troubles(server: ServerSettings) -> dict[str, str]:
-    """What went wrong in the last minute, and what to do, by address of the other server."""
+    """Return the last minute's failed connections to peers, as cause and remedy by peer address."""
     try:
         with (server.directory / "nats.log").open("rb") as file:
             file.seek(max(0, file.seek(0, 2) - LOG_TAIL_BYTES))
@@ -36,7 +36,7 @@ def route_troubles(server: ServerSettings) -> dict[str, str]:
 
 
 def _troubles(server: ServerSettings, lines: Iterable[str]) -> dict[str, str]:
-    """Of those alone that this server calls, for anybody may call it."""
+    """Consider only outgoing connections, because anybody can cause incoming ones."""
     ports = {route.rpartition(":")[2] for route in server.routes}
     found: dict[str, str] = {}
     since = datetime.now() - RECENT  # noqa: DTZ005 - the log has local time

@@ -1,9 +1,7 @@
-"""The nats-server that a daemon runs for itself: one member of the cluster that orders blocks.
+"""The embedded nats-server that the daemon supervises: one member of the cluster that orders blocks.
 
-    async with EmbeddedServer(settings) as server: ...     server.url, server.user, server.password
-
-Inside the block the server is started anew whenever it ends, unless it is fenced. Before each start the guard
-(node.guard.own_server) may look at its store, and mend it or keep it from starting.
+The server is restarted whenever it exits, unless it is fenced. Before each start the watchdog
+(node.guard.own_server) may inspect its store, repair it, or prevent the start.
 """
 
 import asyncio
@@ -38,7 +36,7 @@ __all__ = [
 ]
 
 READY_SECONDS = 120.0  # a large store takes a while to be read
-SETTLED_SECONDS = 3.0  # a server that lived so long is started again at once: what ended it came from outside
+SETTLED_SECONDS = 3.0  # after this uptime an exit has an outside cause: restart at once
 RESTART_SECONDS_MIN, RESTART_SECONDS_MAX = 0.2, 30.0
 START_ATTEMPTS = 3
 
@@ -50,11 +48,10 @@ async def _nothing() -> None:
 
 
 class EmbeddedServer:
-    """A supervised nats-server, for use with `async with`.
+    """A nats-server that is restarted whenever it exits; use with `async with`.
 
-    settings: checked when entering. before_start: awaited before each start; where it raises LedgerError,
-    ServerError or OSError, that start is off. restarts: how often it had to be started again. trouble: why it
-    could not be started, the last time; None once it was.
+    settings: validated on entry. before_start: awaited before each start, which is abandoned on LedgerError,
+    ServerError or OSError. restarts: their count. trouble: why the last start failed; None after a success.
     """
 
     def __init__(
@@ -130,11 +127,11 @@ class EmbeddedServer:
 
     @property
     def ready(self) -> bool:
-        """Whether it runs and has answered since its last start."""
+        """Whether the server is running and has responded since its last start."""
         return self._ready and self.pid is not None
 
     def read_again(self) -> bool:
-        """Have it read its certificates again, without an end to any connection; whether it runs to do so."""
+        """Reload the server's certificates without dropping connections; False if it is not running."""
         self._write_config()
         if self._process is None or not self.ready:
             return False
@@ -142,13 +139,13 @@ class EmbeddedServer:
         return True
 
     async def fence(self) -> None:
-        """Stop it, and keep it stopped until `unfence`."""
+        """Stop the server, and keep it stopped until `unfence`."""
         self._open.clear()
         if self._process is not None:
             await self._process.stop()
 
     def unfence(self) -> None:
-        """Let supervision start it again, by way of `before_start`."""
+        """Allow a fenced server to be restarted, after `before_start` has run."""
         self._open.set()
 
     async def _supervise(self, process: NatsProcess) -> None:

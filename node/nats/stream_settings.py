@@ -1,7 +1,7 @@
-"""Which settings of stream and server keep every block, and what is wrong with those that are there.
+"""The stream and server settings that keep every block, and checks of the actual settings against them.
 
-All that can be asked over a client connection is asked there; whether the server syncs each write to disk is
-told by its monitoring endpoint alone.
+Most are queried over the client connection. Only the monitoring endpoint shows whether the server syncs each
+write to disk.
 """
 
 import re
@@ -19,7 +19,7 @@ DUPLICATE_WINDOW_SECONDS = 120
 REBUILD = "If most of the servers have lost their data for good, see `yakujo rebuild`"
 _MEND = "edit the stream, or create it again while it is empty"
 
-# What is not in `stream_config` and would take blocks away, change them or let them in by another way.
+# Settings outside `stream_config` that could remove, change or inject blocks.
 _MUST_BE_UNSET = (
     "mirror",
     "sources",
@@ -36,7 +36,7 @@ _LIMITS = ("max_msgs", "max_msgs_per_subject", "max_bytes", "max_age")
 
 
 def stream_config(name: str, replicas: int) -> dict[str, Any]:
-    """The configuration of the ledger's stream, as the JetStream API takes it; times in nanoseconds."""
+    """Return the ledger stream's configuration for the JetStream API, with times in nanoseconds."""
     return {
         "name": name,
         "subjects": ["ledger.*"],
@@ -56,9 +56,9 @@ def stream_config(name: str, replicas: int) -> dict[str, Any]:
 
 
 def absence_findings(name: str, present: Iterable[str], *, may_make: bool) -> tuple[Finding, ...]:
-    """Why a stream that is not there must not be made. present: names of those with the ledger's subjects.
+    """Return the reasons why a missing stream must not be created. present: streams on its subjects.
 
-    may_make: whether this node holds nothing yet of what was in it.
+    may_make: this node has not archived any of its blocks yet.
     """
     for other in sorted({*present} - {name}):
         text = f"the servers have the stream {other}, but this node looks for {name}: one of them is not in"
@@ -67,7 +67,7 @@ def absence_findings(name: str, present: Iterable[str], *, may_make: bool) -> tu
 
 
 def lost(name: str) -> str:
-    """What is told where the stream was there, and is no more."""
+    """Return the error text for a ledger stream that existed and has been deleted or lost."""
     text = (
         f"there is no stream {name}, but this node has archived blocks of it: the stream was deleted or lost."
     )
@@ -75,7 +75,7 @@ def lost(name: str) -> str:
 
 
 def stream_findings(config: Mapping[str, Any], name: str, replicas: int) -> tuple[Finding, ...]:
-    """What differs in `config` from what a ledger needs."""
+    """Return a finding for each setting in a stream's `config` that is unsafe for the ledger."""
     findings = [
         Finding(f"stream {name}: {key} is {config.get(key, 'not set')}, must be {wanted}; {_MEND}")
         for key, wanted in stream_config(name, replicas).items()
@@ -90,9 +90,9 @@ def stream_findings(config: Mapping[str, Any], name: str, replicas: int) -> tupl
 
 
 def cut(name: str, config: Mapping[str, Any]) -> str | None:
-    """What is told of a stream that lacks blocks because of its own limits; None where it has none.
+    """Return the error text for a stream whose limits have removed blocks; None if it has no limits.
 
-    All servers have removed the same, so that none can give them back to another.
+    All servers remove the same blocks, so none can restore them to another.
     """
     limits = [f"{limit} is {config[limit]}" for limit in _LIMITS if int(config.get(limit) or 0) > 0]
     if not limits:
@@ -102,7 +102,7 @@ def cut(name: str, config: Mapping[str, Any]) -> str | None:
 
 
 def strange_streams(names: Iterable[str]) -> tuple[Finding, ...]:
-    """That a node's own server keeps more than the ledger: any member's server can have the others do so."""
+    """Return a finding for each non-ledger stream on this node's server, which any member can create."""
     return tuple(
         Finding(
             f"the server also keeps the stream {name}, which is not the ledger's and takes room on the disk: "
@@ -113,7 +113,7 @@ def strange_streams(names: Iterable[str]) -> tuple[Finding, ...]:
 
 
 def version_findings(version: str) -> tuple[Finding, ...]:
-    """Whether a server of `version`, such as 2.15.1 or v2.16.0-RC.1, is new enough."""
+    """Return a finding if a nats-server version, such as 2.15.1 or v2.16.0-RC.1, is too old."""
     numbers = re.match(r"v?(\d+)\.(\d+)\.(\d+)", version)
     if numbers is not None and tuple(map(int, numbers.groups())) >= VERSION_MIN:
         return ()
@@ -122,7 +122,7 @@ def version_findings(version: str) -> tuple[Finding, ...]:
 
 
 async def monitoring_findings(url: str | None, stream: str) -> tuple[Finding, ...]:
-    """What the server's own monitoring at `url` says of it."""
+    """Fetch a nats-server's monitoring data from `url`, and return the problems that it shows."""
     if url is None:
         text = (
             "no monitoring URL is set, so this node cannot check that the server syncs each write and has "
@@ -138,7 +138,7 @@ async def monitoring_findings(url: str | None, stream: str) -> tuple[Finding, ..
 
 
 def server_findings(server: Mapping[str, Any]) -> tuple[Finding, ...]:
-    """What is wrong with a server's settings, in its answer of /varz."""
+    """Return a finding if a server's /varz response shows JetStream disabled or not syncing each write."""
     jetstream = (server.get("jetstream") or {}).get("config")
     if not jetstream:
         return (Finding("JetStream is not enabled on the server: enable it in its configuration"),)
@@ -149,7 +149,7 @@ def server_findings(server: Mapping[str, Any]) -> tuple[Finding, ...]:
 
 
 def hole_findings(jetstream: Mapping[str, Any], stream: str) -> tuple[Finding, ...]:
-    """Whether the server's own copy of the stream lacks blocks, in its answer of /jsz."""
+    """Return a finding if a server's /jsz response shows blocks missing from its copy of the stream."""
     copy = copy_in(jetstream, stream)
     found = damage(copy) if copy else None
     if found is None:

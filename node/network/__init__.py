@@ -1,8 +1,8 @@
-"""The network file, and the governance acts that change what it says.
+"""The network file, and the governance acts that change its contents.
 
 network_file                 members, institutions, relationships, securities, funds
-loading                      the file read, its faults found, its founders' signatures checked
-act                          any act, as an entry of the ledger carries it
-act_votes, act_statements    what members vote on; what institutions say, each signed
-act_words                    acts in a sentence
+loading                      reading and validating the file, and its founders' signatures
+act                          the encoding of governance acts in ledger entries
+act_votes, act_statements    members' votes; institutions' signed statements
+act_words                    English descriptions of governance acts
 """

@@ -1,11 +1,7 @@
-"""Acts: what changes who is in the network and what holds in it, in clear, each an entry of the ledger.
+"""Governance acts: unencrypted ledger entries that change the network's membership and master data.
 
-    encode_act(act) -> bytes            decode_act(raw) -> Act
-    node.network.act_words.in_words(act) -> str
-
-Votes are acts of SPs (node.network.act_votes), statements are acts of institutions
-(node.network.act_statements); what an SP says for itself alone, as which contracts it has, is an act too.
-What they bring about: node.register.register.
+SPs cast votes (node.network.act_votes) and announce their installed contracts; institutions sign statements
+(node.network.act_statements). node.register.register applies them.
 """
 
 from typing import Annotated
@@ -90,7 +86,7 @@ ACT_BYTES_MAX = 16 * 1024
 
 
 class ActInvalidError(ValueError):
-    """The bytes are no act that this version knows; the text says why."""
+    """The bytes are not a governance act that this release knows."""
 
 
 MembershipAct = AdmitMember | RemoveMember | ReplaceMemberKey
@@ -122,7 +118,7 @@ ACT: TypeAdapter[Act] = TypeAdapter(Act)
 
 
 def encode_act(act: Act) -> bytes:
-    """The byte form of `act`."""
+    """Encode a governance act as canonical JSON. Raises ActInvalidError if it is too large."""
     raw = canonical_bytes(act)
     if len(raw) > ACT_BYTES_MAX:
         raise ActInvalidError(f"an act has at most {ACT_BYTES_MAX} bytes")
@@ -130,7 +126,7 @@ def encode_act(act: Act) -> bytes:
 
 
 def decode_act(raw: bytes) -> Act:
-    """The act in `raw`; ActInvalidError where it is none."""
+    """Decode a governance act. Raises ActInvalidError."""
     if len(raw) > ACT_BYTES_MAX:
         raise ActInvalidError(f"an act has at most {ACT_BYTES_MAX} bytes")
     try:
@@ -144,7 +140,7 @@ def decode_act(raw: bytes) -> Act:
 
 
 def proposal_id(act: Act) -> str | None:
-    """What everybody who says the same as `act` shares; None where one word is enough."""
+    """Return the id shared by all votes or statements for one proposal; None if the act needs no others."""
     match act:
         case Vote():
             return act_digest(act)

@@ -1,7 +1,7 @@
-"""What institutions say, each signed by its identity key, with a number that rises by one with each.
+"""Governance statements that institutions sign with their identity keys.
 
-So none can be said again by somebody else; any member may carry it. What binds two is said by both, each in
-a statement of its own with the same content, and holds once the second has said it.
+Each has a number that rises by one, so that it cannot be replayed; any member may publish it. A change that
+binds two institutions takes effect once both have signed statements with the same content.
 """
 
 import datetime
@@ -23,77 +23,77 @@ from node.network.network_file import (
 
 
 class Statement(Canonical):
-    """What an institution says of itself. number: 1, 2 … per institution. signature: base64."""
+    """Base of an institution's signed governance acts. number: 1, 2 … per institution. signature: base64."""
 
     institution: Lei
     number: Annotated[int, Field(ge=1, le=WHOLE_NUMBER_MAX)]
     signature: str = ""
 
     def signed(self, network: str) -> bytes:
-        """What its identity key signs. network: the id of the network, hexadecimal."""
+        """Return the bytes that the identity key signs. network: the network's id in hexadecimal."""
         unsigned = self.model_copy(update={"signature": ""})
         return f"{network}\n".encode() + canonical_bytes(unsigned)
 
 
 class Delegate(Statement):
-    """The institution lets an SP act for it, or gives it other keys."""
+    """A statement that authorises an SP to act for the institution, or replaces that SP's keys."""
 
     act: Literal["delegate"] = "delegate"
     delegation: Delegation
 
 
 class Revoke(Statement):
-    """The SP does not act for the institution any more."""
+    """A statement that ends an SP's authority to act for the institution."""
 
     act: Literal["revoke"] = "revoke"
     sp: SpName
 
 
 class ReplaceIdentity(Statement):
-    """The institution signs with another identity key from now on; signed with the old one."""
+    """A statement, signed with the old identity key, that gives the institution a new one."""
 
     act: Literal["replace_identity"] = "replace_identity"
     identity_key: str
 
 
 class Shred(Statement):
-    """All of the institution's nodes destroy what opens its messages of this business day."""
+    """A statement that makes all of the institution's nodes destroy its keys for one business day."""
 
     act: Literal["shred"] = "shred"
     day: datetime.date
 
 
 class TakeBack(Statement):
-    """The institution takes back what it has said, while the other side has not. proposal: its id."""
+    """A statement that withdraws the institution's proposal before the counterparty has agreed to it."""
 
     act: Literal["take_back"] = "take_back"
     proposal: Digest
 
 
 class Joint(Statement):
-    """Base of what both sides of a relationship must say."""
+    """Base of statements that take effect only once both broker and investor have signed them."""
 
     broker: Lei
     investor: Lei
 
     @property
     def id(self) -> str:
-        """What both sides' statements with the same content share, 64 hexadecimal digits."""
+        """The proposal id that both sides' identical statements share, 64 hexadecimal digits."""
         content = self.model_copy(update={"institution": self.broker, "number": 1, "signature": ""})
         return hashlib.sha256(b"yakujo joint 1\n" + canonical_bytes(content)).hexdigest()
 
 
 class Agreement(Joint):
-    """Base of what both sides say of a document.
+    """Base of statements by which broker and investor agree on an encrypted document.
 
-    document: the id of what it is about, which the two sides alone can read (node.sealing.document).
+    document: the id of the document, which only the two sides can read (node.sealing.document).
     """
 
     document: Digest
 
 
 class AgreeRules(Agreement):
-    """These rules hold between the two for trades from a trade date on. version: the one after the last."""
+    """A joint statement that adopts the next version of a relationship's rules from a trade date on."""
 
     act: Literal["agree_rules"] = "agree_rules"
     version: Annotated[int, Field(ge=2, le=WHOLE_NUMBER_MAX)]
@@ -101,7 +101,7 @@ class AgreeRules(Agreement):
 
 
 class StateCodes(Statement):
-    """The institution is called so in messages, besides by its LEI."""
+    """A statement of the name, BIC and local codes by which messages may refer to the institution."""
 
     act: Literal["state_codes"] = "state_codes"
     name: Name
@@ -110,7 +110,7 @@ class StateCodes(Statement):
 
 
 class StateFunds(Statement):
-    """The investor has these funds, or other aliases for them; those that are closed it has no more."""
+    """A statement by which an investor adds funds, changes their aliases, or closes funds."""
 
     act: Literal["state_funds"] = "state_funds"
     funds: Annotated[tuple[FundEntry, ...], Field(max_length=LISTED_MAX)] = ()
@@ -118,13 +118,13 @@ class StateFunds(Statement):
 
 
 class Relate(Joint):
-    """The two confirm trades with one another; by what rules, they agree on afterwards."""
+    """A joint statement that lets a broker and an investor confirm trades. Rules are agreed separately."""
 
     act: Literal["relate"] = "relate"
 
 
 class Correct(Agreement):
-    """What stands at a position is corrected, as both sides have agreed; the entry itself stays."""
+    """A joint statement that records an agreed correction to a ledger entry, which itself stays unchanged."""
 
     act: Literal["correct"] = "correct"
     position: Position

@@ -1,6 +1,6 @@
-"""What members vote on: a content counts once as many have said it as its kind needs (Quorum).
+"""Members' governance votes. A proposal passes once identical votes reach the quorum for its kind.
 
-A vote stands in a block of the member that gives it: the signature of the block is that of the vote.
+A vote is published in its member's own block, whose signature also signs the vote.
 """
 
 import hashlib
@@ -28,27 +28,27 @@ INSTALLED_MAX = 64
 LISTED_MAX = 200  # in one act
 
 ContractId = Annotated[str, Field(pattern=r"^[a-z][a-z0-9_]*/[1-9][0-9]*:[0-9a-f]{64}$")]
-"""Name and digest, as node.contracts.identity makes it."""
+"""A contract's name and digest, as node.contracts.identity builds it."""
 Digest = Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
 Position = Annotated[int, Field(ge=0, le=WHOLE_NUMBER_MAX)]
 
 
 class Quorum(NamedTuple):
-    """A part of the members. over: more than the part; else the part at least, rounded up."""
+    """The fraction `part`/`of` of members that a vote needs. over: strictly more than that fraction."""
 
     over: bool
     part: int
     of: int
 
     def needed(self, members: int) -> int:
-        """How many of so many members: at least one."""
+        """Return how many votes are needed among `members` members, at least one."""
         if self.over:
             return members * self.part // self.of + 1
         return max(1, -(-members * self.part // self.of))
 
     @property
     def fault(self) -> str | None:
-        """Why nobody could ever reach it; None where it can be reached."""
+        """An error text if the quorum can never be reached, else None."""
         if self.part > self.of or (self.over and self.part == self.of):
             return f"{self} of the members can never be reached"
         return None
@@ -70,34 +70,34 @@ DEFAULT: Mapping[str, Quorum] = {
     "set_calendar": MAJORITY,
     "set_deadlines": MAJORITY,
 }
-"""By the kind of vote, before the members have voted on it."""
+"""The quorum for each kind of vote, until the members vote to change it."""
 
 
 class Vote(Canonical):
-    """Base of what members vote on. Votes with equal content add up."""
+    """Base of members' governance votes. Votes with identical content add up."""
 
     @property
     def kind(self) -> str:
-        """By which it is told how many must say it."""
+        """The kind of vote, which selects its quorum."""
         return str(type(self).model_fields["act"].default)
 
 
 class AdmitMember(Vote):
-    """This SP becomes a member."""
+    """A vote to admit an SP as a member of the network."""
 
     act: Literal["admit_member"] = "admit_member"
     member: Member
 
 
 class RemoveMember(Vote):
-    """This SP is no member any more; its blocks count no longer, its delegations end."""
+    """A vote to remove a member. Its later blocks are ignored and its delegations end."""
 
     act: Literal["remove_member"] = "remove_member"
     sp: SpName
 
 
 class ReplaceMemberKey(Vote):
-    """The SP signs its blocks with another key from now on."""
+    """A vote to replace the key with which an SP signs its blocks."""
 
     act: Literal["replace_member_key"] = "replace_member_key"
     sp: SpName
@@ -105,10 +105,10 @@ class ReplaceMemberKey(Vote):
 
 
 class ActivateContract(Vote):
-    """This contract judges all entries from a position on.
+    """A vote to make a contract (a matching version) decide all entries from some position on.
 
-    since: the first one; notice: so many after the vote that completes it. Neither: right after that vote.
-    While contracts are stopped there is neither: it then judges from where they were stopped.
+    since: that position; or notice: so many entries after the deciding vote; with neither, at once. While
+    matching is stopped neither is allowed, and the contract resumes from the stop.
     """
 
     act: Literal["activate_contract"] = "activate_contract"
@@ -124,9 +124,9 @@ class ActivateContract(Vote):
 
 
 class StopContract(Vote):
-    """Nothing sealed is decided from the next position on, until a contract is activated.
+    """A vote to stop matching from the next ledger position until a contract is activated.
 
-    reason: for the operators; it is public. What was decided stays.
+    reason: a public note for operators. Earlier decisions stand.
     """
 
     act: Literal["stop_contract"] = "stop_contract"
@@ -134,9 +134,9 @@ class StopContract(Vote):
 
 
 class SetQuorum(Vote):
-    """So many members must vote for what is of a kind.
+    """A vote to change the quorum for one kind of vote.
 
-    about: the kind. over: more than the part of the members, else the part at least.
+    about: that kind. part, of: the fraction of members. over: strictly more than that fraction is needed.
     """
 
     act: Literal["set_quorum"] = "set_quorum"
@@ -147,7 +147,7 @@ class SetQuorum(Vote):
 
 
 class AdmitInstitution(Vote):
-    """This institution is in the network, with its relationships; who acts for it, it says itself."""
+    """A vote to admit an institution and its relationships. The institution then chooses its own SPs."""
 
     act: Literal["admit_institution"] = "admit_institution"
     institution: Institution
@@ -155,52 +155,52 @@ class AdmitInstitution(Vote):
 
 
 class ListSecurities(Vote):
-    """These securities are traded; one that is listed already has these names and codes from now on."""
+    """A vote to add securities to the master data, or to update their names and codes."""
 
     act: Literal["list_securities"] = "list_securities"
     securities: Annotated[tuple[Security, ...], Field(min_length=1, max_length=LISTED_MAX)]
 
 
 class SetCalendar(Vote):
-    """The business days of a market; they take the place of those of the same name."""
+    """A vote to add a business day calendar, or replace the one with the same name."""
 
     act: Literal["set_calendar"] = "set_calendar"
     calendar: Calendar
 
 
 class SetDeadlines(Vote):
-    """At these times what is open is told, for trade dates that lie ahead when the vote is complete."""
+    """A vote to set the times of reminders about open trades, for trade dates after the vote passes."""
 
     act: Literal["set_deadlines"] = "set_deadlines"
     deadlines: NetworkDeadlines
 
 
 class SetMarket(Vote):
-    """A market, for trade dates that lie ahead when the vote is complete."""
+    """A vote to add or replace a market's definition, for trade dates after the vote passes."""
 
     act: Literal["set_market"] = "set_market"
     market: Market
 
     @property
     def kind(self) -> str:
-        """It takes as many as a calendar does, of which it is the larger part."""
+        """The kind "set_calendar": a market needs the same quorum as a calendar."""
         return "set_calendar"
 
 
 class Withdraw(Canonical):
-    """A member takes back what it has said, while that is not decided. proposal: its id."""
+    """A member's withdrawal of its vote on an undecided proposal. proposal: its id."""
 
     act: Literal["withdraw"] = "withdraw"
     proposal: Digest
 
 
 class Installed(Canonical):
-    """The contracts that a member's node has, all of them: what it said before holds no more."""
+    """A member's announcement of all contracts installed on its node, replacing its earlier one."""
 
     act: Literal["installed"] = "installed"
     contracts: Annotated[tuple[ContractId, ...], Field(max_length=INSTALLED_MAX)]
 
 
 def act_digest(act: Canonical) -> str:
-    """What votes with the same content share, 64 hexadecimal digits."""
+    """Return the digest that identical governance acts share, 64 hexadecimal digits."""
     return hashlib.sha256(b"yakujo act 1\n" + canonical_bytes(act)).hexdigest()

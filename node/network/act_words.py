@@ -1,7 +1,4 @@
-"""Acts in words, for people.
-
-in_words(act) -> all that it says       briefly(words) -> the same for a screen: a long list by its first ones
-"""
+"""English descriptions of governance acts."""
 
 from typing import Final
 
@@ -48,7 +45,7 @@ _NO_MORE: Final = ", no more "
 
 
 def in_words(act: Canonical) -> str:
-    """What `act` says."""
+    """Describe a governance act in one English sentence."""
     if isinstance(act, Statement):
         return _statement(act)
     match act:
@@ -74,7 +71,7 @@ def in_words(act: Canonical) -> str:
 
 
 def briefly(words: str) -> str:
-    """What an act says, with the first ones of a long list of securities or funds."""
+    """Shorten a governance act's description by truncating a long list of securities or funds."""
     if not (words.startswith(_LIST) or _HAS_FUNDS in words):
         return words
     return _NO_MORE.join(_first_ones(part) for part in words.split(_NO_MORE))
@@ -87,7 +84,7 @@ def _first_ones(words: str) -> str:
 
 
 def deadlines_in_words(deadlines: NetworkDeadlines) -> str:
-    """When what is open is told, for trades from which date on."""
+    """Describe when clients are reminded of open trades, and from which trade date on."""
     times = times_in_words(deadlines.remind_at)
     at_once = (
         "; the other side is told at once when its message is missing" if deadlines.allege_at_once else ""
@@ -148,7 +145,7 @@ def _joint(act: Statement) -> str:
 
 
 def short_contract(contract: str) -> str:
-    """A contract's id as people can take it in: its name and the first digits of its digest."""
+    """Abbreviate a contract's id to its name and the first digits of its digest."""
     name, colon, digest = contract.partition(":")
     return f"{name}{colon}{digest[:SHORT_DIGITS]}"
 
@@ -160,7 +157,7 @@ def _beginning(act: ActivateContract) -> str:
 
 
 def fingerprint(key: str) -> str:
-    """What people call a signing key, or an identity key: as blocks name it, 32 hexadecimal digits."""
+    """Return a signing or identity key's id as in blocks, 32 hexadecimal digits, for people to compare."""
     try:
         return key_id(signing_public_key(key)).hex()
     except PublicKeyInvalidError:

@@ -1,4 +1,4 @@
-"""What is wrong with a network beyond its form: names that stand twice or lead nowhere, unusable keys."""
+"""Consistency checks of a network beyond its schema: duplicate names, dangling references, invalid keys."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TypeAlias
@@ -10,13 +10,13 @@ from node.keys.node_keys import PublicKeyInvalidError, encryption_public_key, si
 from node.network.network_file import Institution, Network
 
 Named: TypeAlias = Iterable[Sequence[tuple[str, str | None]]]
-"""Of each entry of a list, its names: the field and the value."""
+"""The identifying field names and values of each entry in a list."""
 
 _IN_WORDS: Mapping[Role, str] = {Role.BROKER: "a broker", Role.INVESTOR: "an investor"}
 
 
 def network_faults(network: Network) -> Iterator[str]:
-    """Each fault as "place: what is wrong", in the order of the file."""
+    """Yield each inconsistency in a network as "place: problem", in file order."""
     yield from _time_zone(network)
     yield from _members(network)
     yield from _institutions(network)
@@ -28,7 +28,7 @@ def network_faults(network: Network) -> Iterator[str]:
 
 
 def founding_faults(network: Network) -> Iterator[str]:
-    """The same of a network that begins: its first contract judges by all that is in it."""
+    """Yield a new network's inconsistencies, including markets that its first contract cannot handle."""
     yield from network_faults(network)
     if network.markets and network.first_contract not in WITH_MARKETS:
         needed = min(WITH_MARKETS)
@@ -86,7 +86,7 @@ def _securities(network: Network) -> Iterator[str]:
 
 
 def _markets(network: Network) -> Iterator[str]:
-    """Those that hold in the end: one that is adopted anew takes the place of the one before."""
+    """Check each market's latest definition, which replaces earlier ones."""
     known = {calendar.name for calendar in network.calendars}
     last = {market.name: number for number, market in enumerate(network.markets)}
     taken: dict[str, str] = {}

@@ -1,4 +1,4 @@
-"""The signatures in a network file: each delegation by its institution, the whole by every founder."""
+"""Signatures in a network file: institutions sign their delegations, and every founder signs the whole."""
 
 import base64
 import binascii
@@ -13,17 +13,17 @@ from node.network.network_file import Delegation, Network
 
 
 def sign_network(network: Network, key: Ed25519PrivateKey) -> str:
-    """A founder's signature of `network`, base64."""
+    """Sign a network file as a founder, and return the signature in base64."""
     return base64.b64encode(key.sign(_founding_bytes(network))).decode()
 
 
 def sign_delegation(network_name: str, lei: str, delegation: Delegation, identity: Ed25519PrivateKey) -> str:
-    """An institution's signature of a delegation in a network that is to be founded, base64."""
+    """Sign a delegation for a network that is being founded, with an institution's identity key; base64."""
     return sign_statement(identity, _delegation_bytes(network_name, lei, delegation))
 
 
 def signature_faults(network: Network) -> Iterator[str]:
-    """What is not signed as it must be, as "place: what is wrong and what to do"."""
+    """Yield each missing or invalid signature in a network file as "place: problem and remedy"."""
     yield from unsigned_delegations(network)
     signed = {one.sp: one.signature for one in network.signatures}
     for member in network.members:
@@ -36,7 +36,7 @@ def signature_faults(network: Network) -> Iterator[str]:
 
 
 def is_founding_signature(network: Network, sp: str, signature: str) -> bool:
-    """Whether `sp` is a founder and has signed this network."""
+    """Return whether `sp` is a founder and `signature` is its valid signature of this network."""
     key = network.signing_keys.get(sp)
     try:
         if key is not None:
@@ -47,7 +47,7 @@ def is_founding_signature(network: Network, sp: str, signature: str) -> bool:
 
 
 def unsigned_delegations(network: Network) -> Iterator[str]:
-    """Which delegations their institutions have not signed."""
+    """Yield an error text for each delegation that its institution has not validly signed."""
     for number, institution in enumerate(network.institutions):
         for delegation in institution.delegations:
             said = _delegation_bytes(network.name, institution.lei, delegation)
@@ -62,6 +62,6 @@ def _founding_bytes(network: Network) -> bytes:
 
 
 def _delegation_bytes(network_name: str, lei: str, delegation: Delegation) -> bytes:
-    """The network has no id yet, but a name."""
+    """Return the bytes to sign. They name the network, which has no id yet."""
     unsigned = canonical_bytes(delegation.model_copy(update={"signature": ""}))
     return f"delegation at the founding of {network_name} by {lei}\n".encode() + unsigned

@@ -1,4 +1,4 @@
-"""The network file, read and checked before a node uses it."""
+"""Reading and validating the network file."""
 
 from pathlib import Path
 
@@ -17,7 +17,7 @@ class NetworkError(YakujoError):
 
 
 def load_network(path: Path) -> Network:
-    """The network in `path`, signed by all founders. Raises NetworkError where it cannot be used."""
+    """Read and validate a network file, including all founders' signatures. Raises NetworkError."""
     network = read_network(path)
     if fault := next(signature_faults(network), None):
         raise NetworkError(f"{path}: {fault}")
@@ -25,7 +25,7 @@ def load_network(path: Path) -> Network:
 
 
 def read_network(path: Path) -> Network:
-    """The network in `path`, whether all founders have signed it or not. Raises NetworkError."""
+    """Read and validate a network file without checking its signatures. Raises NetworkError."""
     tables = tables_in(path, NetworkError)
     try:
         network = Network.model_validate(tables)
@@ -40,7 +40,7 @@ def read_network(path: Path) -> Network:
 
 
 def first_fault(error: ValidationError, model: type[Canonical]) -> str:
-    """What is wrong first in a file, at its place as `founding_faults` names places."""
+    """Format a file's first validation error as "place: problem", with a dotted place."""
     place = ".".join(str(part) for part in error.errors()[0]["loc"])
     _, text = next(faults_of(error, model))
     return f"{place}: {text}"

@@ -1,4 +1,4 @@
-"""A market in words, so that members see what they vote on."""
+"""English descriptions of markets, so that members see what they vote on."""
 
 from collections.abc import Iterable, Iterator
 from datetime import UTC, date, datetime, time, timedelta
@@ -10,7 +10,7 @@ _NOON = time(12, tzinfo=UTC)
 
 
 def market_in_words(market: Market) -> str:
-    """Since when trades of which securities go by which clock, deadlines, days and details."""
+    """Describe a market in English: its securities, start date, reminders, clock and settlement cycle."""
     since, times = market.from_trade_date, times_in_words(market.remind_at)
     days = [f"T+{market.settlement_days(since)}"]
     days += [f"T+{cycle.days} from {cycle.since} on" for cycle in market.cycles if cycle.since > since]
@@ -25,12 +25,12 @@ def market_in_words(market: Market) -> str:
 
 
 def times_in_words(times: Iterable[time]) -> str:
-    """Times of a day: 15:45, 16:00."""
+    """Format times of day as a list, such as "15:45, 16:00"."""
     return ", ".join(one.isoformat("minutes" if not one.second else "auto") for one in times)
 
 
 def _unlike(market: Market) -> str:
-    """That the clock is another one than its time zone's, if it is: what counts is what is voted on."""
+    """Return a note if the market's voted clock, which is what counts, differs from its time zone."""
     try:
         zone = ZoneInfo(market.time_zone)
     except (ZoneInfoNotFoundError, ValueError, OSError):
@@ -44,7 +44,7 @@ def _unlike(market: Market) -> str:
 
 
 def _moments(market: Market) -> Iterator[datetime]:
-    """When to look: around each change, and once a month for those that may be missing."""
+    """Yield the moments to compare: around each clock change, and monthly to find missing changes."""
     for change in market.clock[1:]:
         yield from (change.moment, change.moment - timedelta(minutes=1))
     first, last = market.from_trade_date, market.clock[-1].day

@@ -1,8 +1,8 @@
-"""The network file, its genesis: what all SPs of one network have agreed on before its first entry.
+"""The network file (genesis): the public data that all SPs agree on before the ledger's first entry.
 
-It holds public things alone and is equal at every SP; the SHA-256 of its canonical bytes, without the
-founders' signatures, is the network's id, which every block carries. A node that has another file is in
-another network. What changes later stands on the ledger (node.network.act, node.register.register).
+The SHA-256 of its canonical bytes, without the founders' signatures, is the network's id, which every block
+carries. A node with a different file is in a different network. Later changes are governance acts on the
+ledger (node.network.act, node.register.register).
 """
 
 import datetime
@@ -26,14 +26,14 @@ from node.keys.node_keys import signing_public_key
 ContractName = Annotated[str, Field(pattern=r"^[a-z][a-z0-9_]*/[1-9][0-9]*$")]
 SpName = Annotated[str, Field(pattern=r"^[a-z0-9][a-z0-9-]{0,31}$")]
 Name = Annotated[str, Field(max_length=140), VISIBLE]
-"""How people call an institution or a security, as long as in ISO 20022 (Max140Text)."""
+"""The display name of an institution or a security, limited as in ISO 20022 (Max140Text)."""
 
 
 FIRST_CONTRACT = "matching/1"
 
 
 class Member(Canonical):
-    """An SP. signing_key: of its blocks. bic: of its messages' headers, where it has one."""
+    """A service provider (SP) in the network. signing_key: verifies its blocks. bic: for message headers."""
 
     sp: SpName
     signing_key: str
@@ -41,11 +41,11 @@ class Member(Canonical):
 
 
 class Delegation(Canonical):
-    """An institution lets an SP act for it: day secrets are sealed to `encryption_key`.
+    """An institution's authorisation of an SP to act for it. Day secrets are encrypted to `encryption_key`.
 
-    signing_key: of its attestations. until: the last business day it is for. signature: by the institution's
-    identity key (node.network.founding_signatures); in an act of the ledger, which is signed as a whole,
-    empty.
+    signing_key: verifies its attestations. until: the last valid business day. signature: by the
+    institution's identity key (node.network.founding_signatures); empty inside a governance act, which is
+    signed as a whole.
     """
 
     sp: SpName
@@ -55,12 +55,12 @@ class Delegation(Canonical):
     signature: str = ""
 
     def is_for(self, day: datetime.date) -> bool:
-        """Whether it holds on a business day."""
+        """Return whether the delegation is still valid on a business day."""
         return self.until is None or day <= self.until
 
 
 def delegation_id(lei: str, delegation: Delegation) -> bytes:
-    """What a delegation is called where its institution is not to be named, 16 bytes."""
+    """Return a 16-byte id that refers to a delegation without naming its institution."""
     said = f"yakujo delegation 1\n{lei}\n{delegation.sp}\n{delegation.encryption_key}"
     return hashlib.sha256(said.encode()).digest()[:16]
 
@@ -68,7 +68,7 @@ def delegation_id(lei: str, delegation: Delegation) -> bytes:
 class Institution(Canonical):
     """A broker or an investor, with the identifiers that messages may use for it.
 
-    identity_key: Ed25519, by which it says who acts for it (node.keys.identity); none of the SPs holds it.
+    identity_key: the Ed25519 key with which it authorises SPs (node.keys.identity); no SP holds it.
     """
 
     lei: Lei
@@ -97,7 +97,7 @@ class Security(Canonical):
 
 
 class FundEntry(Canonical):
-    """A fund of an investor. aliases: how brokers call it. The first account is the one the ledger uses."""
+    """An investor's fund. account: its code on the ledger. aliases: the codes that brokers use for it."""
 
     investor: Lei
     account: FundAccount
@@ -105,16 +105,16 @@ class FundEntry(Canonical):
 
 
 class NetworkDeadlines(Deadlines):
-    """At what times each side hears what is not matched yet, for trade dates from one on.
+    """The network's default times for reminding each side of unmatched trades, from a trade date on.
 
-    For all relationships whose rules name no times of their own.
+    They apply to all relationships whose rules set no times of their own.
     """
 
     from_trade_date: datetime.date = datetime.date.min
 
 
 class FoundingSignature(Canonical):
-    """A founder's word that this is the network: base64, Ed25519, by its signing key."""
+    """A founding SP's Ed25519 signature of the network file, in base64."""
 
     sp: SpName
     signature: str
@@ -129,19 +129,16 @@ def _is_false(given: bool) -> bool:  # noqa: FBT001 - the form of pydantic's cal
 
 
 class Network(Canonical):
-    """All of it. replicas: of the ledger. time_zone: whose days are trade dates. calendars: of settlement.
+    """A network's members, institutions and master data. replicas: of the ledger. time_zone: of trade dates.
 
-    shadow: it only tries out what would be answered; no client of it gets an answer.
-    route_tls: the members' nats-servers encrypt what they say to one another.
-
-    deadlines, markets: of several that a trade date falls under, the last one holds. contract: the name of
-    the one that judges entries until the members choose another (node.network.act_votes); if not given,
-    FIRST_CONTRACT.
+    calendars: for settlement. shadow: a dry run, in which clients get no answers. route_tls: the members'
+    nats-servers encrypt their connections. deadlines, markets: if several cover a trade date, the last
+    applies. contract: the matching version until the members vote for another; by default FIRST_CONTRACT.
     """
 
     name: Code
     replicas: Literal[1, 3, 5]
-    shadow: Annotated[bool, Field(exclude_if=_is_false)] = False  # ids of old stay
+    shadow: Annotated[bool, Field(exclude_if=_is_false)] = False  # keeps existing networks' ids
     route_tls: Annotated[bool, Field(exclude_if=_is_false)] = False
     time_zone: str = "Asia/Tokyo"
     contract: ContractName | None = None
@@ -150,7 +147,8 @@ class Network(Canonical):
     relationships: tuple[Relationship, ...] = ()
     securities: tuple[Security, ...] = ()
     calendars: tuple[Calendar, ...] = ()
-    deadlines: Annotated[tuple[NetworkDeadlines, ...], Field(exclude_if=_none)] = ()  # ids of old stay
+    # keeps existing networks' ids
+    deadlines: Annotated[tuple[NetworkDeadlines, ...], Field(exclude_if=_none)] = ()
     markets: Annotated[tuple[Market, ...], Field(exclude_if=_none)] = ()  # by matching/4 and later
     funds: tuple[FundEntry, ...] = ()
     signatures: tuple[FoundingSignature, ...] = ()
@@ -163,7 +161,7 @@ class Network(Canonical):
 
     @property
     def first_contract(self) -> str:
-        """The name of the contract that judges entries until the members choose another."""
+        """The name of the matching version that applies until the members vote for another."""
         return self.contract or FIRST_CONTRACT
 
     @cached_property
@@ -190,11 +188,11 @@ class Network(Canonical):
         }
 
     def served_by(self, sp: str) -> frozenset[str]:
-        """The LEIs of the institutions that have delegated to `sp`; none where it is no member."""
+        """Return the LEIs of the institutions that have delegated to `sp`; empty for a non-member."""
         return self._served.get(sp, frozenset())
 
 
 def changed(network: Network, **changes: Any) -> Network:
-    """A network with other values: what is derived of it is cached in it, so a new one is made."""
+    """Return a copy of a network with some fields changed, without the original's cached properties."""
     fields = {name: getattr(network, name) for name in Network.model_fields}
     return Network(**{**fields, **changes})

@@ -1,4 +1,4 @@
-"""A network that stands in where there is none to look a client's messages up in."""
+"""A minimal placeholder network, for reading a client's messages when no real network is available."""
 
 from datetime import date
 
@@ -11,7 +11,7 @@ _EVERY_WEEKDAY = Calendar(name=Rules().settlement.calendar, first=date(1970, 1, 
 
 
 def network_of_two(broker: str, investor: str) -> Network:
-    """Two institutions, by their LEIs, with the usual rules. Its market knows no holidays."""
+    """Build a network of one broker and one investor (LEIs), with default rules and no holidays."""
     roles = {broker: Role.BROKER, investor: Role.INVESTOR}
     return Network(
         name="trial",

@@ -1,12 +1,12 @@
-"""What a client is sent: answers and copies, each written in its format, queued once, and delivered in order.
+"""Outbound messages: answers and copies, encoded in each client's format, queued once, sent in order.
 
-deliveries        which client is due which answer or copy
-due               one of them, written and queued
-retryable         replies and copies, with what a retry needs
-explanations      a result without its diagnosis, where the wording fails
-own_fields        a rejection named by the fields of the client's own message
-earlier_messages  what it says by earlier ones: what differs, the desk it goes to, the funds of an ended trade
-third_party       what is told to who may read a part
-answer_files      all answers to one file in one file
-sending           from the queue to the link
+deliveries        decides which client gets which answer or copy
+due               encodes and queues one delivery
+retryable         replies and copies, with the data that a retry needs
+explanations      drops a result's diagnosis if wording it fails
+own_fields        restates a rejection in the fields of the client's own message
+earlier_messages  completes answers from earlier messages: differences, routing, a cancelled trade's funds
+third_party       drop copies for third parties
+answer_files      combines all answers to one file into one file
+sending           sends the queue over the link
 """

@@ -1,8 +1,8 @@
-"""By which messages a side hears how a trade goes on, once it has consented to a change of it.
+"""Address answers to a party's earlier messages once it has consented to a change.
 
-The contract puts the consent in the place of what its author had said before. Many formats have no answer to
-such a message, as FIX has none to an acknowledgement (AT, AU, P). Their clients were told of the question as
-the status of their own earlier messages, so they hear by the same messages what has become of it.
+The matching replaces those messages with the consent, but many formats cannot answer one: FIX has no reply to
+an acknowledgement (AT, AU, P). Such clients got the change request as a status of their own earlier messages,
+so they get its outcome the same way.
 """
 
 import sqlite3
@@ -19,7 +19,7 @@ _NAME_CHARACTERS = 8  # of a message's digest, which tell answers of one outcome
 
 
 def before_consent(connection: sqlite3.Connection, answer: Answer) -> Iterator[Answer]:
-    """An answer to a consent, as answers to what that stands in the place of; none where it does not."""
+    """Yield an answer to a consent readdressed to each message that the consent replaced, if any."""
     if not answer.trade:
         return
     for consent in answer.to:

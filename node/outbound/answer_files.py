@@ -1,8 +1,8 @@
-"""The answers to one file in one file, for clients that want them so.
+"""Combine all answers to one inbound file into one file, for clients that want that.
 
-What is queued waits until each message of the file has more than a receipt, or for the seconds that the
-client has set. What comes later goes out in a further file, in the same way. The answers to a large file go
-out by the sections in which it is read. Copies, and answers to no file, go out by themselves.
+Answers wait until every message of the file has more than a receipt, or for the client's timeout. Later
+answers go into a further file in the same way. A large file is answered in the sections in which it is read.
+Copies, and answers to no file, are sent singly.
 """
 
 import sqlite3
@@ -18,7 +18,7 @@ QUIET_SECONDS = 0.5  # after the last answer, so that those that come together g
 
 @dataclass(frozen=True, slots=True)
 class Outgoing:
-    """What goes out as one. numbers: of the deliveries that are in it."""
+    """One message or file to send, with the numbers of the queued deliveries that it contains."""
 
     numbers: tuple[int, ...]
     delivery: Delivery
@@ -27,7 +27,7 @@ class Outgoing:
 def collected(
     connection: sqlite3.Connection, client: Client, seconds: float, now: float
 ) -> tuple[list[Outgoing], float | None]:
-    """What can go out, and in how many seconds to look again; None where nothing waits.
+    """Return the bundles ready to send, and the seconds until the next check (None if none waits).
 
     seconds: how long answers wait for others to the same file. now: seconds since 1970.
     """

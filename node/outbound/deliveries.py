@@ -1,4 +1,4 @@
-"""What a client hears: answers and copies, written in its format and queued."""
+"""Decide which clients get each answer, copy or instruction, and queue it in their format."""
 
 import datetime
 import json
@@ -45,9 +45,9 @@ Recorded: TypeAlias = Callable[[sqlite3.Connection, str], Canonical | None]
 
 
 class Deliveries:
-    """Queues deliveries, each once: an id that is queued already is left as it is.
+    """Queues answers, copies and instructions for clients; an id that is already queued is ignored.
 
-    served: for whom, since `serve` was called last.
+    served: the clients set by the last call of `serve`.
     """
 
     served: Served
@@ -66,9 +66,9 @@ class Deliveries:
         self.serve(clients)
 
     def serve(self, clients: Mapping[str, Client]) -> None:
-        """Write for these clients from here on. Called where nothing is being written.
+        """Set the clients to deliver to. Call only while nothing is being written.
 
-        One that was removed while the node runs still gets the answers to what it has sent: they wait for it.
+        A client removed while the node runs still has answers to its earlier messages queued for it.
         """
         before = {client.name: client for served in self._by_institution.values() for client in served}
         self._removed = {n: c for n, c in {**self._removed, **before}.items() if n not in clients}
@@ -79,7 +79,7 @@ class Deliveries:
 
     @contextmanager
     def gathering(self) -> Iterator[list[Due]]:
-        """Queue nothing meanwhile. Gives what is due, in order, for the caller to queue."""
+        """Collect deliveries in the yielded list, in order, for the caller to queue."""
         self._gathered = []
         try:
             yield self._gathered
@@ -118,40 +118,39 @@ class Deliveries:
         return True
 
     def serves(self, lei: str) -> bool:
-        """Whether a client here speaks for this institution."""
+        """Return whether this node has a client of the institution."""
         return lei in self._by_institution
 
     def copies_to(self, *leis: str) -> bool:
-        """Whether a client here gets copies of what the other side says to one of these institutions."""
+        """Return whether a client of these institutions gets copies of counterparty messages."""
         return any(one.settings.copies for lei in leis for one in self._by_institution.get(lei, ()))
 
     def begin(self, today: datetime.date, is_replaying: Callable[[], bool]) -> None:
-        """From this business day on, answers to what this SP has carried reach a client in any case.
+        """Set the business day from which answers to this provider's messages always reach a client.
 
-        Where nobody knows any more which client has sent it, all of its institution hear of it.
-        is_replaying: whether the past is read anew. What clients may not know of it, they hear afterwards
-        (node.history.after_restore).
+        If the sending client is no longer known, all of its institution's clients get the answer.
+        is_replaying: whether a restore is replaying the ledger (see node.history.after_restore).
         """
         self._first_day, self._is_replaying = today, is_replaying
 
     def learn_from(self, recorded: Recorded) -> None:
-        """Ask this how trades stand."""
+        """Set the function that looks up the matching's current records."""
         self._recorded = recorded
 
     def recorded(self, connection: sqlite3.Connection, key: str) -> Canonical | None:
-        """What the matching has recorded under a key, in the store or not yet."""
+        """Return the matching's record under a key, whether or not it is stored yet."""
         return self._recorded(connection, key)
 
     def is_restoring(self) -> bool:
-        """Whether the past is read anew, of which clients have heard."""
+        """Return whether a restore is replaying entries that clients were already answered for."""
         return self._is_replaying()
 
     def is_of_today(self, day: datetime.date) -> bool:
-        """Whether clients still wait for what was said on this business day."""
+        """Return whether clients still await answers to messages of this business day."""
         return day >= self._first_day
 
     def note_route(self, connection: sqlite3.Connection, lei: str, sp: str, position: int) -> bool:
-        """Note through which SP an institution has just spoken; whether this one is its backup."""
+        """Record an institution's current provider; return whether it just failed over to this one."""
         before = said_table.last_provider(connection, lei)
         if before == sp:
             return False
@@ -172,11 +171,11 @@ class Deliveries:
         again: Answer | None = None,
         waited: Waited = nothing_waited,
     ) -> None:
-        """Queue `answer` for the clients of an institution that sent here what it answers.
+        """Queue an answer for the institution's clients that sent the answered message here.
 
-        day: the business day of what it answers. Another institution may have sent the same bytes: the
-        answer is none of its business. again: where it refuses a repetition, what most clients hear instead.
-        waited: what the institution has not heard yet of the other side's messages.
+        day: that message's business day. Another institution that sent the same bytes gets nothing. again:
+        what most clients get instead if the answer rejects a duplicate. waited: the counterparty's figures
+        that were withheld from the institution.
         """
         if answer.status is AnswerStatus.ALLEGED:
             self._queue_alleged(connection, lei, answer)
@@ -244,7 +243,7 @@ class Deliveries:
                 self.queue_written(connection, client, client.alleged_with, answer, {})
 
     def speaks_here(self, connection: sqlite3.Connection, lei: str) -> bool:
-        """Whether this is the SP through which an institution spoke last."""
+        """Return whether the institution last submitted through this provider."""
         return said_table.last_provider(connection, lei) == self._sp
 
     def _is_silent(self, connection: sqlite3.Connection, client: Client, lei: str) -> bool:
@@ -255,7 +254,7 @@ class Deliveries:
         return [one.name for one in self._by_institution.get(lei, ()) if one.settings.backup]
 
     def queue_held_back(self, connection: sqlite3.Connection, lei: str, key_id: bytes) -> None:
-        """Have an institution that has turned to this SP hear what its backups kept of a day secret's."""
+        """After a failover to this provider, release the deliveries held back under a day secret."""
         delivery_table.release_held_back(connection, self._backups(lei), key_id)
 
     def queue_written(
@@ -266,7 +265,7 @@ class Deliveries:
         answer: Answer,
         echo: Mapping[str, str],
     ) -> Due:
-        """Queue `answer` in the words that the mapping gives for it, if it gives any."""
+        """Queue an answer for one client, encoded by its mapping, if the mapping defines one."""
         if (
             answer.status is AnswerStatus.FUNDS_MISMATCHED
             and rights_of(client).hears is None
@@ -290,10 +289,10 @@ class Deliveries:
         *,
         asks: bool = False,
     ) -> None:
-        """Queue copies of what the other side has said, for all clients of the institution that want them.
+        """Queue copies of a counterparty's messages for the institution's clients that want them.
 
-        waited: what they have not heard of earlier messages.
-        asks: the other side only asks for a change of an agreed trade, so that nothing is taken back yet.
+        waited: the figures withheld from earlier copies. asks: the messages only request a change of an
+        agreed trade, so nothing is cancelled yet.
         """
         sender = next(one.lei or "" for one in (messages[0].broker, messages[0].investor) if one.lei != lei)
         for client in self._by_institution.get(lei, ()):
@@ -326,17 +325,17 @@ class Deliveries:
                 self._queue(connection, client, f"{digest(message)[:32]}-staff", about, write)
 
     def queue_third_party_copies(self, connection: sqlite3.Connection, lei: str, result: Result) -> None:
-        """Queue what third parties of an institution hear once a trade is agreed, or when that ends."""
+        """Queue drop copies for an institution's third parties when a trade is agreed or that ends."""
         for client in self._by_institution.get(lei, ()):
             for name, status, write in copy_for_third_party(connection, client, result, self._network):
                 self._queue(connection, client, name, (COPY, result.id, status, ""), write)
 
     def custodians_of(self, lei: str) -> tuple[Client, ...]:
-        """The clients that carry out settlement instructions of an institution."""
+        """Return the clients that receive an institution's settlement instructions."""
         return tuple(one for one in self._by_institution.get(lei, ()) if one.settings.instructions)
 
     def holders(self, connection: sqlite3.Connection, instruction: SettlementInstruction) -> list[Client]:
-        """The custodians that a message is for: who holds the fund, or who was told what it takes back."""
+        """Return the custodians that hold an instruction's fund, or got the instruction it cancels."""
         every, account = self.custodians_of(instruction.owner.lei or ""), instruction.account.code
         if instruction.cancels is not None:
             told = [one for one in every if _was_told(connection, one, instruction.cancels)]
@@ -345,7 +344,7 @@ class Deliveries:
         return [one for one in every if not one.settings.funds or account in one.settings.funds]
 
     def instructing(self) -> list[str]:
-        """The institutions that have such a client here."""
+        """Return the LEIs of the institutions that have a custodian client at this node."""
         return sorted(lei for lei in self._by_institution if self.custodians_of(lei))
 
     def queue_instruction(
@@ -355,7 +354,7 @@ class Deliveries:
         result: Result,
         instruction: SettlementInstruction,
     ) -> None:
-        """Queue what a custodian is told. result: from which it follows."""
+        """Queue for a custodian a settlement instruction that follows from `result`."""
         resting = (*result.block.sources, *(one for fund in result.funds for one in fund.sources))
         source = next((one.raw for one in resting), "")  # with whose day it goes
         about = (ANSWER, result.id, f"{instruction.function.value} instruction", source)

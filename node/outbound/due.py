@@ -1,4 +1,4 @@
-"""What is due to a client: written in its format when somebody first needs that, and put into the queue."""
+"""One delivery to a client, encoded on first use and then queued."""
 
 import sqlite3
 import time
@@ -13,12 +13,11 @@ ANSWER, REFUSAL, COPY = "result", "refusal", "copy"
 
 @dataclass(slots=True)
 class Due:
-    """An answer, a copy or an instruction. about: its kind, outcome, status and source.
+    """An answer, copy or instruction to be queued for a client. about: kind, outcome, status, source.
 
-    write: gives the bytes; it may be called later, so it asks neither the store nor the state.
-    is_silent: it is only kept: see node.store.delivery_table.
-    is_past: the past is read anew, and the client has heard what follows from the ledger.
-    work: describes what is set aside if the bytes cannot be written; None to have `queue` raise.
+    write: encodes it, maybe later, so it must not read the store or state. is_silent: stored but held back
+    (node.store.delivery_table). is_past: replayed in a restore, so already delivered. work: the item to set
+    aside if encoding fails; None makes `queue` raise.
     """
 
     client: str
@@ -32,7 +31,7 @@ class Due:
 
     @property
     def written(self) -> list[bytes] | Exception:
-        """The bytes; or why they cannot be written."""
+        """The encoded messages, or the exception that encoding raised."""
         if self._written is None:
             try:
                 self._written = self.write()
@@ -41,7 +40,7 @@ class Due:
         return self._written
 
     def queue(self, connection: sqlite3.Connection) -> None:
-        """Put it into the queue, unless its id is there. Set it aside if it cannot be written."""
+        """Queue the delivery unless its id is already queued; set it aside if encoding fails."""
         now, written, (kind, outcome, _, _) = time.time_ns() // 1000, self.written, self.about
         if isinstance(written, Exception):
             if self.work is None:

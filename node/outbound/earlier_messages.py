@@ -1,15 +1,14 @@
-"""What answers and copies say by earlier messages.
+"""Complete answers and copies with data from earlier messages.
 
-FIX 5.0 SP2 tells an investor in the Confirmation (AK) what differs. An answer names the confirmations that it
-rests on, and the ledger's entries hold them. Several desks may speak through one session (FIX 115 and 116): a
-copy goes to the desk whose message the other side names.
+FIX 5.0 SP2 reports differences to an investor in the Confirmation (AK), so the confirmations that an answer
+cites are loaded. Several desks may share a session (FIX 115 and 116): a copy is routed to the desk whose
+message the counterparty cites.
 
-Matching tells the end of a trade for the trade as a whole, as when its block is taken back. Each fund
-was told by its own reference before, so it is told by that again: the messages that named the funds say which
-these are.
+Matching reports a cancellation for the whole trade. Clients know each fund by its own reference, so the funds
+are recovered from the messages that named them.
 
-SWIFT MT and FIX have no other word for a split or for figures that end, or for a fund that is not in their
-replacement. Who has had a copy hears so by a copy that takes that back.
+SWIFT MT and FIX can end an allocation or figures, or drop a fund in a replacement, only by cancelling. A
+client that got a copy therefore gets a copy that cancels it.
 """
 
 import sqlite3
@@ -44,7 +43,7 @@ _OWN = (LinkKind.INVESTOR_BLOCK, LinkKind.BROKER_BLOCK)
 
 
 def with_funds(connection: sqlite3.Connection, lei: str, answer: Answer) -> Answer:
-    """An answer about a trade that has ended, with the funds that the messages of its receiver had named."""
+    """Add to an answer about a cancelled or unmatched trade the funds that its recipient had named."""
     if not answer.trade or answer.status not in _ENDED:
         return answer
     if answer.funds:
@@ -100,23 +99,23 @@ def _funds(message: Message) -> Iterator[FundAnswer]:
 
 
 Waited = Callable[[Message], OfAccount]
-"""Of which accounts the other side does not know the money that a message states."""
+"""A function that tells for which accounts a message's amounts were withheld from the counterparty."""
 
 
 def nothing_waited(message: Message) -> OfAccount:  # noqa: ARG001 - as Waited has it
-    """All was heard at once."""
+    """Return a predicate saying that no account's amounts were withheld: the default check."""
     return lambda _: False
 
 
 class EndedCopy(NamedTuple):
-    """A copy. name: unique per client. write: gives the bytes."""
+    """A copy that cancels an earlier copy. name: unique per client. write: encodes it."""
 
     name: str
     write: Callable[[], list[bytes]]
 
 
 def replaced_by(connection: sqlite3.Connection, message: Message, sender: str) -> Message | None:
-    """The message whose place another takes, as far as it is known."""
+    """Return the earlier message that `message` replaces, or None if none is known."""
     if message.replaces is None:
         return None
     return next(
@@ -132,9 +131,9 @@ def ended(
     sender: str,
     waited: Waited = nothing_waited,
 ) -> Iterator[EndedCopy]:
-    """Copies of what a message takes back, where the client has had one for each fund of that.
+    """Yield copies that cancel the funds a message withdraws, for a client that got a copy per fund.
 
-    waited: what the client has not heard of earlier messages.
+    waited: the figures withheld from earlier copies.
     """
     if isinstance(message, Cancellation):
         told: dict[str, EndedCopy] = {}  # by the mapping that writes it, which several kinds may share
@@ -182,9 +181,9 @@ def _earlier(connection: sqlite3.Connection, reference: str, sender: str, like: 
 def differing(
     connection: sqlite3.Connection, investor: str, answer: Answer, waited: Waited = nothing_waited
 ) -> Iterator[tuple[Confirmation, FundAnswer]]:
-    """Each confirmation of one fund, as the investor has its copy, with the answer about that fund.
+    """Yield each differing fund of a final answer, with the investor's copy of its confirmation.
 
-    waited: what it has not heard of confirmations.
+    waited: the figures withheld from the investor.
     """
     if answer.finality is not Finality.FINAL:
         return
@@ -241,7 +240,7 @@ def _value(figures: FundFigures, name: str) -> str | None:
 def repeated_fields(
     connection: sqlite3.Connection, client: str, lei: str, message: Message
 ) -> dict[str, str]:
-    """What answers to the client's own message would repeat; empty where the other side names none."""
+    """Return the fields to echo from the client's message that `message` links to; empty if none."""
     other = message.investor.lei if message.broker.lei == lei else message.broker.lei
     for link in message.links:
         if link.kind in _OWN:

@@ -1,7 +1,7 @@
-"""Which funds of a trade still differ, where an answer says that some do and names others.
+"""Add all funds that still differ to a mismatch answer.
 
-A result tells of those funds alone whose status has changed, which is enough where each fund has a message
-of its own. One message about a trade, as FIX has it, would say that accounts differ and name none of them.
+A result lists only the funds whose status changed, which suffices when each fund has its own message. A
+single message per trade, as in FIX, would report that accounts differ without naming them.
 """
 
 import sqlite3
@@ -21,16 +21,16 @@ from node.store.internal_errors import raise_error_alarm
 
 
 def tells_funds_together(client: Client, mapping: str) -> bool:
-    """Whether one message answers what the mapping `mapping` has read, with all funds of a trade."""
+    """Return whether a mapping's messages are answered by one message for all funds of a trade."""
     if client.format.unmapped:
         return False
     return not any(client.mapping(name).each for name in client.mapping(mapping).answer)
 
 
 def with_open_funds(connection: sqlite3.Connection, answer: Answer, network: str, view: View) -> Answer:
-    """An answer about a whole trade, with all funds that differ.
+    """Return a funds-mismatched answer extended with every fund that still differs.
 
-    network: its id, for UTIs. view: the matching's records as they are now, in the store or not yet.
+    network: its id, for UTIs. view: the matching's current records, stored or not.
     """
     if answer.status is not AnswerStatus.FUNDS_MISMATCHED:
         return answer

@@ -1,4 +1,4 @@
-"""Rejections that name what is wrong as the client's own message has it."""
+"""Restate a rejection's problems in terms of the fields of the client's own message."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -29,9 +29,9 @@ _OF_TRADES = frozenset(
 
 
 def at_own_fields(connection: sqlite3.Connection, client: Client, mapping: str, answer: Answer) -> Answer:
-    """A rejection with the fields of the message that it is about.
+    """Return a rejection with each problem pointing at a field of the client's native message.
 
-    mapping: that has read the message. One in a file with others is not read again: its mapping tells them.
+    mapping: the one that read it. A message in a multi-message file is located by the mapping alone.
     """
     if answer.status is not AnswerStatus.REFUSED or client.format.unmapped:
         return answer

@@ -1,4 +1,4 @@
-"""Replies and copies, queued so that they can be written again from the store if writing them fails."""
+"""Queue replies and copies so that they can be retried from the store if encoding them fails."""
 
 import sqlite3
 from collections.abc import Iterator, Mapping
@@ -27,10 +27,10 @@ class _Reply(BaseModel, defer_build=True):
 
 
 class Copies(NamedTuple):
-    """Messages that one institution gets copies of.
+    """Counterparty messages to be copied to one institution.
 
-    source: of the raw message that said them. position: of the entry that lets the institution see them.
-    asks: they only request a change of an agreed trade.
+    source: the digest of their raw message. position: of the entry that lets the institution see them. asks:
+    they only request a change of an agreed trade.
     """
 
     institution: str
@@ -102,7 +102,7 @@ def _attempt_copies(
 def queue_staff_copies(
     connection: sqlite3.Connection, deliveries: Deliveries, submission: Submission, position: int
 ) -> None:
-    """Queue copies of what an institution's own staff have sent, for its systems."""
+    """Queue copies of the messages that an institution's staff sent, for its own systems."""
 
     def item() -> WorkItem:
         return WorkItem(

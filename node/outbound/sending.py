@@ -1,9 +1,8 @@
-"""From the queue to the clients: in order per client, each until its link has taken it for good.
+"""Send queued deliveries to clients, in order per client, until each link has accepted them durably.
 
-Where another node has signed another ledger than this one's, results wait until that is settled.
-
-A client that is away keeps its place: its deliveries wait, those of others go on. A delivery is marked as
-done after its link has taken it; a crash in between sends it again with the same id.
+Results wait while another node has signed a different ledger. An unreachable client's deliveries wait without
+blocking others. A delivery is marked as done after its link has accepted it; a crash in between resends it
+with the same id.
 """
 
 import asyncio
@@ -34,9 +33,9 @@ log = structlog.get_logger(__name__)
 
 
 class Outbound:
-    """Delivers what is queued. links: by client. clients: as they are now.
+    """Sends queued deliveries over each client's link.
 
-    changed: set when there may be something new.
+    links: by client. changed: set when there may be new deliveries.
     """
 
     def __init__(
@@ -51,11 +50,11 @@ class Outbound:
         self._tasks.begin(self._links)
 
     async def release(self, clients: Collection[str]) -> None:
-        """Deliver nothing more to these clients: what waits for them stays in the store."""
+        """Stop delivering to these clients; their queued deliveries stay in the store."""
         await self._tasks.end(clients)
 
     def change(self, links: Mapping[str, Link]) -> None:
-        """Deliver to these clients from here on. Those that were released begin anew."""
+        """Deliver over these links from now on, restarting clients that were released."""
         self._links = dict(links)
         self._tasks.begin([client for client in links if client not in self._tasks])
 

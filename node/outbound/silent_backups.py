@@ -1,4 +1,4 @@
-"""The condition for held-back deliveries, until its last importers use node.store.delivery_table."""
+"""Re-export the SQL condition for held-back deliveries from node.store.delivery_table."""
 
 from node.store.delivery_table import HELD_BACK
 

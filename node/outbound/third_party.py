@@ -1,8 +1,8 @@
-"""What a third party hears, such as a trust bank: agreed trades alone, with the figures that were agreed on.
+"""Drop copies for third parties, such as trust banks: agreed trades only, with the agreed figures.
 
-One that holds some of the funds alone gets their figures, and nothing from which those of the others follow:
-no totals of the block, no messages about others alone, no words about the trade as a whole. What is not named
-here is left out, also what later versions say.
+A third party that holds only some funds gets their figures and nothing that reveals the others': no block
+totals, no messages only about other funds, no text about the whole trade. Fields are allow-listed, so those
+added by later versions are left out too.
 """
 
 import sqlite3
@@ -41,7 +41,7 @@ Wanted = Callable[[Sequence[Message]], Sequence[Message]]
 
 
 class ThirdPartyCopy(NamedTuple):
-    """name: unique per client. status: as operators see it. write: gives the bytes."""
+    """A drop copy to queue. name: unique per client. status: for operators. write: encodes it."""
 
     name: str
     status: str
@@ -51,9 +51,9 @@ class ThirdPartyCopy(NamedTuple):
 def copy_for_third_party(
     connection: sqlite3.Connection, client: Client, result: Result, network: str
 ) -> Iterator[ThirdPartyCopy]:
-    """What a client hears of a result: nothing unless it is a third party and the trade is or was agreed.
+    """Yield a client's drop copies of a result; none unless it is a third party and it was agreed.
 
-    network: its id.
+    network: the network's id.
     """
     hears = rights_of(client).hears
     known = heard_of(connection, hears, result) if hears is not None else None
@@ -71,27 +71,27 @@ def copy_for_third_party(
 
 
 def heard_of(connection: sqlite3.Connection, hears: Hearing, result: Result) -> Result | None:
-    """A final result as a third party may know it; None where it does not hear of it."""
+    """Return the part of a final result that a third party may see; None if it is not reported."""
     if not _is_news(connection, result):
         return None
     return result_of_held(connection, hears.funds, result) if hears.funds else result
 
 
 def heard_answer(hears: Hearing, known: Result, network: str = "") -> Answer:
-    """What tells a third party of a result. known: as it may know it. network: its id, for UTIs."""
+    """Build a third party's answer from the already filtered result `known`. network: id, for UTIs."""
     answer = overheard(known, hears.role, network)
     return answer.model_copy(update={"to": tuple(unnamed(hears, source) for source in answer.to)})
 
 
 def unnamed(hears: Hearing, source: Source) -> Source:
-    """A message of others as a third party may know it: a digest of all figures would prove a guess."""
+    """Remove a source's digest for a holder of only some funds, who could test guesses against it."""
     return source.model_copy(update={"raw": ""}) if hears.funds else source
 
 
 def answer_to_own(connection: sqlite3.Connection, client: Client, answer: Answer, network: str) -> Answer:
-    """An answer to what a client has said itself, with no more of the trade than it may know.
+    """Restrict an answer to a third party's own message to the funds that it may see.
 
-    network: its id.
+    network: the network's id.
     """
     hears = rights_of(client).hears
     if hears is None or not hears.funds:
@@ -151,16 +151,16 @@ def _has_spoken(connection: sqlite3.Connection, client: Client, result: Result) 
 
 
 def both_agree(result: Result) -> bool:
-    """Whether the two sides do, also where a trust bank is to affirm."""
+    """Return whether broker and investor agree, even if a trust bank has yet to affirm."""
     return result.status is TradeStatus.MATCH_AGREED or result.waiting is not None
 
 
 def agreed_on(
     connection: sqlite3.Connection, hears: Hearing, result: Result, wanted: Wanted
 ) -> Iterator[Message]:
-    """The other side's messages that an agreed trade rests on, of those that are wanted.
+    """Yield the counterparty messages behind an agreed trade that `wanted` selects.
 
-    result: as the third party may know it.
+    result: already filtered for the third party.
     """
     sources = dict.fromkeys((*result.block.sources, *(s for fund in result.funds for s in fund.sources)))
     theirs = [source for source in sources if source.author is not hears.role]
@@ -225,9 +225,9 @@ _OF_MESSAGE = frozenset(
 
 
 def result_of_held(connection: sqlite3.Connection, funds: AbstractSet[str], result: Result) -> Result | None:
-    """A result that tells only of these funds; None where the trade has none of them.
+    """Return a result restricted to these funds; None if the trade has none of them.
 
-    A fund counts that was in the trade when it was agreed.
+    A fund counts if it was in the trade when that was agreed.
     """
     own = _held(result, funds)
     known = own or _named_before(connection, funds, result)
@@ -275,9 +275,9 @@ def _of_one_fund_each(diagnosis: Diagnosis | None) -> Diagnosis | None:
 
 
 def message_of_held(message: Message, whole: Message, funds: AbstractSet[str]) -> Message:
-    """A message, or the part of it that is about these funds, without what it says of others.
+    """Return a message, or a part of it, without data on funds other than `funds`.
 
-    whole: as it was said.
+    whole: the message as it was sent.
     """
     parts = getattr(whole, "funds", ()) or getattr(whole, "allocations", ())
     if parts and all(part.account.code in funds for part in parts):

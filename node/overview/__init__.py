@@ -1,1 +1,1 @@
-"""What is open, why, and who must act: for the page, the API and the terminal."""
+"""Breaks: which trades are open, why, and who must act. Used by the page, the API and commands."""

@@ -82,7 +82,7 @@ def describe_deal(trade: OpenTrade) -> Words:
 
 
 def title(group: Group) -> Words:
-    """Say what keeps a group of trades open. A code that ends in "_own" is about the reader's own side."""
+    """Return the title of a break. Text codes that end in "_own" are about the viewer's own side."""
     reason = group.reason
     if reason.kind is Kind.DIFFERS:
         return _mismatch_title(group)
@@ -185,7 +185,7 @@ def _figure(group: Group, field: str, value: str | None) -> Words:
 
 
 def extent(group: Group) -> Words:
-    """Say which trades are affected, and by how much."""
+    """Describe which trades a break affects, and by how much."""
     if group.reason.kind is Kind.REFUSED:
         return join_words("join_sentences", map(describe_problem, group.refusal.problems[:2]))
     if group.reason.kind in (Kind.ONE_SIDED, Kind.REJECTED) or not group.parted:
@@ -265,7 +265,7 @@ def _money(value: Decimal, currency: str | None) -> Words:
 
 
 def next_step(group: Group) -> Words | None:
-    """Say what the reader does next; None if it can only wait."""
+    """Describe what the viewer should do about a break; None if it can only wait."""
     if group.acts is Acts.THEY:
         return None
     if (code := f"step_{group.reason.kind}") in TEXTS["en"]:

@@ -1,10 +1,7 @@
-"""Open trades put together by what keeps them open: the heart of what the page, the API and the terminal say.
+"""Group open trades into breaks by their cause, for the page, the API and commands.
 
-    causes(trades, reader) -> the causes, the most urgent first
-    Causes().of(trades, reader)         the same, for whoever asks again and again
-
-Each trade stands under its first cause, once. The same trades give the same causes: there is no clock and no
-store in it.
+Each trade appears once, under its first cause. The result depends only on the trades: neither the clock nor
+the store is read.
 """
 
 import hashlib
@@ -34,15 +31,15 @@ def causes(
     rows_max: int = ROWS_MAX,
     silence_of: SilenceOf = lambda _: None,
 ) -> tuple[OpenCause, ...]:
-    """The causes of open trades, the most urgent first.
+    """Group open trades into breaks, the most urgent first.
 
-    rows_max: of each, so many rows are shown. silence_of: see cause_of.
+    rows_max: the most rows listed per break. silence_of: see cause_of.
     """
     return Causes().of(trades, reader, rows_max, silence_of)
 
 
 class Causes:
-    """Finds causes again and again: anew only where trades have come, gone or changed. Used by one thread."""
+    """Finder of breaks that caches them, and recomputes only those that changed. Not thread-safe."""
 
     def __init__(self) -> None:
         self._asked: tuple[Reader, int] | None = None
@@ -59,12 +56,12 @@ class Causes:
         silence_of: SilenceOf = lambda _: None,
         on_error: OnError | None = None,
     ) -> tuple[OpenCause, ...]:
-        """Return the open causes, as `causes` does. on_error: see cause_of."""
+        """Group open trades into breaks, the most urgent first. on_error: see cause_of."""
         if self._asked != (reader, rows_max):
             self._asked = reader, rows_max
             self._reasons, self._causes, self._last, self._trades = {}, {}, [], []
         asked = list(trades)
-        if asked != self._trades:  # mostly the same ones: that is seen at once
+        if asked != self._trades:  # usually identical objects, so this is fast
             self._trades, reasoned = asked, [self._reasoned(trade, reader) for trade in asked]
         else:
             reasoned = self._last
@@ -89,9 +86,9 @@ class Causes:
 
 
 def _urgency(cause: OpenCause) -> tuple[bool, bool, int, bool, Decimal, str]:
-    """What needs the reader, then what only the other side has spoken of, then what waits.
+    """Sort breaks that need the viewer first, then one-sided ones, then waiting ones.
 
-    Of these the most trades first, then what the reader can end alone, then the most money.
+    Ties go to the most trades, then to those that the viewer can end alone, then to the most money.
     """
     worth = -Decimal(cause.amount or 0)
     is_waiting, is_shared = cause.acts is Acts.THEY, cause.acts is Acts.BOTH
@@ -104,9 +101,9 @@ def cause_of(
     silence_of: SilenceOf = lambda _: None,
     on_error: OnError | None = None,
 ) -> OpenCause:
-    """One cause, in words. silence_of: what is known of when a counterparty, by its LEI, sends its side.
+    """Describe a group of trades as a break. silence_of: says when a counterparty (by LEI) usually sends.
 
-    on_error: raises an alarm if the wording fails; the cause is then shown with its figures alone.
+    on_error: raises an alarm if the wording fails; the break is then shown with its figures alone.
     """
     return _after_silence(_cause(group, rows_max, on_error), group.reason, silence_of)
 
@@ -141,7 +138,7 @@ def _cause(group: Group, rows_max: int, on_error: OnError | None) -> OpenCause:
 
 
 def _after_silence(cause: OpenCause, reason: Reason, silence_of: SilenceOf) -> OpenCause:
-    """With what is usual of a counterparty that is awaited."""
+    """Append the usual sending times of an awaited counterparty to a break's text."""
     is_awaited = reason.kind is Kind.ONE_SIDED and cause.acts is Acts.THEY
     silence = silence_of(cause.counterparty_lei) if is_awaited else None
     if silence is None:
@@ -150,7 +147,7 @@ def _after_silence(cause: OpenCause, reason: Reason, silence_of: SilenceOf) -> O
 
 
 def key_of(group: Group) -> str:
-    """The same for the same cause, whatever trades come and go."""
+    """Return a stable key for a break, which does not change as trades join or leave it."""
     reason = group.reason
     acts = ",".join(sorted(reason.acts))
     text = "\n".join((group.counterparty, reason.kind, acts, reason.by or "", *reason.alike))
@@ -158,7 +155,7 @@ def key_of(group: Group) -> str:
 
 
 def figures_of(trade: OpenTrade, reader: Role) -> Iterator[FigurePair]:
-    """All figures of a trade that differ, of the block first."""
+    """Yield both sides' values of each mismatched field of a trade, the block's first."""
     every: list[tuple[str | None, Difference]] = [(None, each) for each in parting(trade.block)]
     every += [(fund.account.code, each) for fund in trade.funds for each in parting(fund.differences)]
     for account, each in every:
@@ -184,7 +181,7 @@ def _pair(account: str | None, each: Parted | Difference, name: Words, reader: R
 
 
 def _places(group: Group) -> Sequence[tuple[OpenTrade, Parted | None]]:
-    """What has a row of its own: each difference, or each trade where nothing is compared."""
+    """Return one item per row: each mismatch, or each trade if nothing is compared."""
     if not group.parted:
         return [(trade, None) for trade in group.trades]
     return group.parted

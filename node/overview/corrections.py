@@ -1,4 +1,4 @@
-"""What an institution has sent as new trades, though it was to correct earlier messages."""
+"""Detect corrections that an institution sent as new trades by mistake."""
 
 from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
@@ -9,11 +9,11 @@ from node.inspection.view import View
 from node.trade_index.trades import IndexedTrade
 
 Deal = Hashable
-"""What a correction has in common with what it corrects."""
+"""The key that a correction shares with the trade that it corrects."""
 
 
 class Corrections:
-    """Finds them, again only beside trades that have changed. Used by one thread at a time."""
+    """Caching finder of corrections that were sent as new trades. Not thread-safe."""
 
     def __init__(self) -> None:
         self._listed: Sequence[IndexedTrade] = ()
@@ -22,7 +22,7 @@ class Corrections:
         self._found: dict[str, tuple[str, ...]] = {}
 
     def of(self, view: View, institution: str, listed: Sequence[IndexedTrade]) -> dict[str, tuple[str, ...]]:
-        """The trades by id, each with the institution's earlier messages that it probably corrects."""
+        """Map each such trade's id to the earlier messages that it probably corrects."""
         if self._listed is not listed:
             paired = defaultdict[Deal, list[IndexedTrade]](list)
             for trade in listed:
@@ -42,7 +42,7 @@ class Corrections:
 
 
 def corrects(view: View, institution: str, trade: IndexedTrade) -> tuple[str, ...]:
-    """The institution's earlier messages that a trade with one side probably corrects."""
+    """Return the institution's earlier messages that its unmatched trade probably corrects."""
     own = Role.BROKER if trade.broker == institution else Role.INVESTOR
     return corrected_by(view, trade.id) if own in trade.spoke else ()
 

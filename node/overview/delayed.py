@@ -1,4 +1,4 @@
-"""Work for an institution that an error has set aside at its service provider, as its staff read it."""
+"""Describe to an institution's staff the work that an error has put on hold at its service provider."""
 
 from collections.abc import Iterator, Sequence
 from datetime import date, timedelta

@@ -1,4 +1,4 @@
-"""What is known of an open trade, and who asks: all that its cause, and who must act, follow from."""
+"""The inputs for classifying a break: the facts about an open trade, and who is viewing it."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -15,24 +15,24 @@ OTHER = {Role.BROKER: Role.INVESTOR, Role.INVESTOR: Role.BROKER}
 
 
 class Lack(Enum):
-    """What is missing of a trade on which nothing differs so far."""
+    """The input still missing from a trade that has no mismatch so far."""
 
-    SPLIT = auto()  # the investor's funds
+    SPLIT = auto()  # the investor's allocations
     FIGURES = auto()  # the broker's figures of the funds
     WORD = auto()  # the investor's figures, or its affirmation
-    OWN = auto()  # the investor's figures: it hears the broker's once it has stated them
+    OWN = auto()  # the investor's figures, which it must send before it sees the broker's
 
 
 class Held(Enum):
-    """Why the last result of a trade is told to nobody."""
+    """The reason why a trade's last result has not been released to clients."""
 
-    WAITS = auto()  # the other side's node has not come to it yet
-    DISPUTED = auto()  # the nodes have come to different ones
+    WAITS = auto()  # the counterparty's node has not attested it yet
+    DISPUTED = auto()  # the nodes reached different results
 
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
-    """A message about the trade that the reader has sent in vain. called: as its sender knows it."""
+    """A rejected message of the viewer, with its problems. called: the sender's name for it."""
 
     called: str
     at: datetime
@@ -41,13 +41,12 @@ class Refusal:
 
 @dataclass(frozen=True, slots=True)
 class OpenTrade:
-    """An open trade, by what was released of it. broker, investor: LEIs.
+    """An open trade according to its released results. broker, investor: LEIs.
 
-    security: as people call it. spoke: who has said something. references: of each side's messages.
-    block, funds: the block's differences, and the funds that do not match. over: the sides whose funds are
-    more than their block. held: for longer than the nodes need. refusal: of what the reader has sent last.
-    corrects: the reader's earlier messages, still open, that it has probably sent this one for.
-    repeats: the same, where they are agreed.
+    security: its display name. spoke: the sides that have sent something. block: the block's differences.
+    funds: the unmatched funds. over: the sides whose allocations exceed their block. held: set if a result
+    stays unreleased unusually long. refusal: the rejection of the viewer's last message. corrects: the
+    viewer's earlier open messages that this one probably corrects. repeats: agreed ones that it repeats.
     """
 
     id: str
@@ -82,9 +81,9 @@ class OpenTrade:
 
 @dataclass(frozen=True, slots=True)
 class Reader:
-    """Whose view it is. names: of institutions, by LEI.
+    """The side from which breaks are viewed. names: institution names by LEI.
 
-    corrects: what the reader's own messages call a correction, such as 訂正; empty where there is no word.
+    corrects: the term for a correction in the viewer's own messages, such as 訂正; empty if there is none.
     """
 
     role: Role
@@ -92,9 +91,9 @@ class Reader:
     corrects: str = ""
 
     def counterparty(self, trade: OpenTrade) -> str:
-        """The LEI of the other side."""
+        """Return the LEI of the viewer's counterparty in a trade."""
         return trade.investor if self.role is Role.BROKER else trade.broker
 
     def name(self, lei: str) -> str:
-        """What an institution is called."""
+        """Return an institution's name, or its LEI if it is unknown."""
         return self.names.get(lei, lei)

@@ -1,7 +1,4 @@
-"""Agreed trades that would not settle, and cancelled ones that still would, by what is wrong for one side.
-
-failing(view, trades, reader, institution) -> causes of the shape that open trades have
-"""
+"""Find agreed trades that would fail to settle, and cancelled ones that would still settle."""
 
 import hashlib
 from collections.abc import Iterable, Iterator
@@ -30,7 +27,7 @@ KEY_CHARACTERS = 12
 
 
 class Trouble(NamedTuple):
-    """What is wrong with a fund's part of a trade. yours, theirs: where both sides state a detail."""
+    """A problem with settling a trade or one of its funds. yours, theirs: both sides' values, if any."""
 
     trade: IndexedTrade
     account: str | None
@@ -49,9 +46,9 @@ def failing(
     rows_max: int,
     day: date = date.min,
 ) -> tuple[OpenCause, ...]:
-    """What would keep agreed trades from settling, the most trades first.
+    """Group the settlement problems of trades into breaks: the viewer's own first, then the largest.
 
-    day: of the look. Of what should have settled before, only what custodians still report is told.
+    day: the day viewed. For trades due before it, only problems that custodians still report are listed.
     """
     found: dict[tuple[str, str], list[Trouble]] = {}
     for trade in trades:
@@ -74,7 +71,7 @@ def failing(
 def troubles(
     view: View, trade: IndexedTrade, reader: Reader, institution: str, *, is_late: bool
 ) -> Iterator[Trouble]:
-    """All that is wrong with how a trade settles, as far as its reader is concerned."""
+    """Yield each settlement problem of a trade that concerns the viewer."""
     other = reader.name(trade.investor if reader.role is Role.BROKER else trade.broker)
     instructed = settling(view.connection, institution, trade.id)
     if is_late:
@@ -102,7 +99,7 @@ def _outlasts_its_day(one: Settling) -> bool:
 
 
 def _told_alone(view: View, trade: IndexedTrade) -> Iterator[tuple[str | None, Difference]]:
-    """The details that are unlike or missing, as both sides have heard of them with the trade's result."""
+    """Yield the differing or missing SSI details reported with the trade's result."""
     if (result := find_standing(view.connection, trade.id)) is not None:
         yield from ((None, one) for one in result.block.differences if is_told_alone(one))
         for fund in result.funds:
@@ -110,7 +107,7 @@ def _told_alone(view: View, trade: IndexedTrade) -> Iterator[tuple[str | None, D
 
 
 def _of_detail(trade: IndexedTrade, account: str | None, one: Difference, reader: Role, name: str) -> Trouble:
-    """Who has it wrong in its records corrects it; whose it is states it."""
+    """Describe an SSI problem: its owner supplies a missing detail; the other side fixes a wrong one."""
     owner = knows_best(one.field)
     yours, theirs = (one.broker, one.investor) if reader is Role.BROKER else (one.investor, one.broker)
     if not (yours or theirs):
@@ -127,7 +124,7 @@ _TURNS = {Turn.OURS: Acts.YOU, Turn.THEIRS: Acts.THEY, Turn.BOTH: Acts.BOTH}
 
 
 def _instructed(trade: IndexedTrade, one: Settling, reader: Role, name: str) -> Iterator[Trouble]:
-    """Why the reader's own custodian does not carry an instruction out."""
+    """Yield the reasons why the viewer's custodian does not carry out an instruction."""
     why = tuple(text and f": {text}" for text in one.why[0]) if one.why else ""
     if one.is_second:
         yield Trouble(trade, one.account, None, Acts.YOU, describe_fail("fail_twice"))
@@ -187,7 +184,7 @@ def _cause(
 
 
 def key_of(other: str, said: Said) -> str:
-    """The same for the same cause, whatever trades come and go."""
+    """Return a stable key for a settlement problem with a counterparty, whichever trades it affects."""
     text = f"{other}\n{said.title.en}"
     return f"settlement-{hashlib.sha256(text.encode()).hexdigest()[:KEY_CHARACTERS]}"
 

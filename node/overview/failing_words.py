@@ -10,7 +10,7 @@ from node.overview.wording import words
 
 
 class Said(NamedTuple):
-    """title: what is wrong. step: what the reader does; None where it can only wait."""
+    """The wording of a problem. title: what is wrong. step: what to do; None if the viewer can only wait."""
 
     title: Words
     step: Words | None

@@ -1,4 +1,4 @@
-"""Open trades that have one cause with one counterparty, put together: what words are made of."""
+"""Group open trades that share a counterparty and a cause, as input for the break texts."""
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
@@ -20,20 +20,20 @@ from node.overview.values import format_value
 
 _FIGURES = (Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION)
 _WAYS = (Aspect.ROUNDING, Aspect.DECIMALS, Aspect.LEVEL, Aspect.SPREAD_BY, Aspect.REMAINDER)
-_UNITS_MAX = 10  # yen: what is further apart is no matter of rounding
+_UNITS_MAX = 10  # minor currency units; larger differences are not from rounding
 _NAMED = 3
-DEVIATING = ("gross", "commission", "consumption_tax", "net")  # that rules can let match within limits
+DEVIATING = ("gross", "commission", "consumption_tax", "net")  # fields that may have a tolerance
 DAYS = ("trade_date", "settlement_date")
 MONEY = ("gross", "commission", "consumption_tax", "fees", "accrued", "net")
 
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """Trades with one counterparty and one cause. reason: of the first. parted: of all, each with its trade.
+    """Open trades with one counterparty and one cause. reason: the first trade's.
 
-    Of pairs that are not one trade yet, that is the reader's.
-    apart: by how much each of them differs; empty where it is no quantity and no money.
-    net: by how much net amounts do in all; None where none does, or they cannot be added up.
+    parted: every mismatch with its trade (the viewer's own, for near matches). apart: the size of each
+    mismatch; empty unless they are quantities or money. net: the total difference in net amounts; None if
+    there is none or they cannot be added.
     """
 
     reader: Reader
@@ -46,55 +46,55 @@ class Group:
 
     @property
     def name(self) -> str:
-        """What the other side is called."""
+        """The counterparty's name."""
         return self.reader.name(self.counterparty)
 
     @property
     def acts(self) -> Acts:
-        """Who must act, from the reader's side."""
+        """The party that must act, from the viewer's perspective."""
         return acts_of(self.reason, self.reader.role)
 
     @property
     def is_own(self) -> bool:
-        """Whether it is the reader that the reason speaks of."""
+        """Whether the reason is about the viewer's own side."""
         return self.reason.by is self.reader.role
 
     @property
     def refusal(self) -> Refusal:
-        """What was refused to the reader, where that is the reason."""
+        """The viewer's rejected message; only for a break caused by a rejection."""
         refusal = self.trades[0].refusal
         assert refusal is not None, "that is its reason"
         return refusal
 
     @property
     def corrects(self) -> str:
-        """The reader's earlier messages that it has probably sent these trades for, the first by name."""
+        """The first few references that these trades probably correct or repeat, as text."""
         names = list(dict.fromkeys(name for trade in self.trades for name in trade.corrects or trade.repeats))
         return ", ".join([*names[:_NAMED], *(["…"] if len(names) > _NAMED else [])])
 
     @property
     def field(self) -> str:
-        """What differs first; empty where nothing is compared."""
+        """The first mismatched field; empty if nothing is compared."""
         return self.parted[0][1].field if self.parted else ""
 
     @property
     def currency(self) -> str | None:
-        """Of the trades' money."""
+        """The currency of the first trade."""
         return self.trades[0].currency
 
     @property
     def are_pairs(self) -> bool:
-        """Whether they are pairs of trades, one of each side, that are not one trade yet."""
+        """Whether the trades are near matches: one from each side, not yet paired."""
         return self.reason.kind is ReasonKind.NEARLY
 
     @property
     def count(self) -> int:
-        """How many trades people see: a pair is one, and both sides' records of it are among the trades."""
+        """The number of trades as users see them: a near match counts once."""
         return len({trade.id for trade, _ in self.parted}) if self.are_pairs else len(self.trades)
 
     @property
     def is_habit(self) -> bool:
-        """Whether it is a way of calculating that a change of the rules would make harmless."""
+        """Whether the break is a small, recurring rounding difference that a tolerance would end."""
         cause, currency = self.reason.cause, self.currency
         if self.reason.kind is not ReasonKind.DIFFERS or cause is None or currency not in MINOR_UNITS:
             return False
@@ -103,14 +103,14 @@ class Group:
 
     @property
     def worth(self) -> Decimal | None:
-        """What is at stake in money."""
+        """The amount of money by which the sides differ; None if the break is not about money."""
         if self.net is not None:
             return self.net
         return total(self.apart) if self.apart and self.field in MONEY else None
 
 
 def worth(trades: Sequence[OpenTrade]) -> Decimal | None:
-    """Quantity times price of all; None where one has neither, or they are in several currencies."""
+    """Sum quantity times price over trades; None if one lacks either, or currencies differ."""
     currency = trades[0].currency
     if currency not in MINOR_UNITS or any(trade.currency != currency for trade in trades):
         return None
@@ -123,19 +123,19 @@ def worth(trades: Sequence[OpenTrade]) -> Decimal | None:
 
 
 def small_amount(currency: str) -> Decimal:
-    """So much can come of rounding."""
+    """Return the largest difference that rounding can explain: ten minor units of the currency."""
     return Decimal(_UNITS_MAX).scaleb(-MINOR_UNITS[currency])
 
 
 def acts_of(reason: Reason, reader: Role) -> Acts:
-    """Who must act, from a reader's side."""
+    """Return who must act on a break, from the perspective of the side `reader`."""
     if reader not in reason.acts:
         return Acts.THEY
     return Acts.BOTH if len(reason.acts) > 1 else Acts.YOU
 
 
 def groups(trades: Iterable[OpenTrade], reader: Reader) -> Iterator[Group]:
-    """The trades that belong together, the oldest first."""
+    """Group open trades by counterparty and reason, the oldest first."""
     reasoned = ((trade, reason_of(trade, reader.role)) for trade in trades)
     for found in alike(reasoned, reader).values():
         yield group_of(found, reader)
@@ -145,7 +145,7 @@ Reasoned = tuple[OpenTrade, Reason]
 
 
 def alike(trades: Iterable[Reasoned], reader: Reader) -> dict[Hashable, list[Reasoned]]:
-    """Trades with their reasons, by what those that belong together have in common."""
+    """Partition classified trades by counterparty, reason and currency, the oldest first."""
     found: dict[Hashable, list[Reasoned]] = {}
     for trade, reason in sorted(trades, key=lambda one: (one[0].since, one[0].id)):
         key = (reader.counterparty(trade), reason.kind, reason.acts, reason.by, *reason.alike)
@@ -155,7 +155,7 @@ def alike(trades: Iterable[Reasoned], reader: Reader) -> dict[Hashable, list[Rea
 
 
 def group_of(found: Sequence[Reasoned], reader: Reader) -> Group:
-    """Trades that belong together."""
+    """Build the group of classified trades that share a break, with its mismatches and totals."""
     trades = tuple(trade for trade, _ in found)
     parted = tuple((trade, each) for trade, reason in found for each in reason.parted)
     if found[0][1].kind is ReasonKind.NEARLY:  # each difference stands at both sides' trades
@@ -197,7 +197,7 @@ def _between(broker: str, investor: str) -> Decimal | None:
 
 @dataclass(frozen=True, slots=True)
 class Corrected:
-    """A figure as a correction must have it. fee: which, where the field is "fees"."""
+    """A field and the value that a correction must give it. fee: the kind, if the field is "fees"."""
 
     field: str
     fee: FeeKind | None
@@ -206,10 +206,10 @@ class Corrected:
 
 @dataclass(frozen=True, slots=True)
 class Correction:
-    """The one message by which the reader takes over the other side's figures.
+    """The single message with which the viewer would adopt the counterparty's figures.
 
-    reference: of the message that it replaces. account: the fund that differs; None for the block.
-    figures: what it must have. has_more: other figures follow from these.
+    reference: of the message to replace. account: the mismatched fund; None for the block. figures: the
+    values to send. has_more: other figures depend on these and must change too.
     """
 
     reference: str
@@ -219,7 +219,7 @@ class Correction:
 
 
 def correction_of(group: Group) -> Correction | None:
-    """What would close the only difference of a group; None where there are several, or it is not clear."""
+    """Suggest the correction that ends a group's only mismatch; None if several or unclear."""
     trade, parted = group.parted[0]
     fund = next((each for each in trade.funds if each.account.code == parted.account), None)
     reference = _corrected(trade, fund, group.reader.role)
@@ -249,12 +249,12 @@ def _corrected(trade: OpenTrade, fund: FundState | None, reader: Role) -> str | 
 
 
 def values_of(parted: Parted | Difference, reader: Role) -> tuple[str | None, str | None]:
-    """Both values of a difference, the reader's first, as people read them."""
+    """Format both values of a mismatch for display, the viewer's first."""
     yours, theirs = stated_by(parted, reader)
     return format_value(parted.field, yours or "") or None, format_value(parted.field, theirs or "") or None
 
 
 def stated_by(parted: Parted | Difference, reader: Role) -> tuple[str | None, str | None]:
-    """Both values as they were stated, the reader's first."""
+    """Return both unformatted values of a mismatch, the viewer's first."""
     broker, investor = parted.broker or None, parted.investor or None
     return (broker, investor) if reader is Role.BROKER else (investor, broker)

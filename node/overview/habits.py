@@ -1,8 +1,6 @@
-"""Habits: two ways of calculating that part the same sides day after day, and the rules that would end it.
+"""Propose tolerances that end a recurring rounding difference between two counterparties.
 
-    habit_of(view, index, (lei, key), day, since, at=now) -> Habit | None
-
-Whether trades would have agreed is no guess: both sides' messages are matched again, by the changed rules.
+The effect is measured, not guessed: both sides' messages are matched again under the changed rules.
 """
 
 import json
@@ -43,7 +41,7 @@ _SATURDAY = 5
 
 @dataclass(frozen=True, slots=True)
 class Allowed:
-    """How far apart a field may be by the changed rules. level: "fund" or "block". now: by those of now."""
+    """A proposed tolerance (`limit`) for a field. level: "fund" or "block". now: the current one."""
 
     level: str
     field: str
@@ -53,7 +51,7 @@ class Allowed:
 
 @dataclass(frozen=True, slots=True)
 class DayAgain:
-    """The trades of a day that this habit has parted, and how many of them the changed rules let agree."""
+    """The number of a day's trades that had the difference, and of those the new rules would match."""
 
     day: date
     trades: int
@@ -62,10 +60,10 @@ class DayAgain:
 
 @dataclass(frozen=True, slots=True)
 class Habit:
-    """What two sides can agree on. title: what parts them. called: the other side.
+    """A proposed change of rules that ends a recurring difference. title: describes the difference.
 
-    holder: what the side is called whose figures count then. currency: of the limits. document: the rules as
-    they would be. number: of the reader's next statement. days: the latest first.
+    called: the counterparty's name. holder: the name of the side whose figures would prevail. currency: of
+    the tolerances. document: the new rules. number: of the viewer's next statement. days: latest first.
     """
 
     title: Words
@@ -87,11 +85,11 @@ def habit_of(
     *,
     at: datetime,
 ) -> Habit | None:
-    """The change that would end a cause.
+    """Propose the tolerances that would end a recurring difference.
 
-    which: the reader's LEI, and the key of the cause. day: which shows it, the latest if not given.
-    since: the first trade date of the new rules, the next weekday if not given. None where there is no such
-    cause any more, it is no habit, or this node does not know the rules.
+    which: the viewer's LEI and the break's key. day: the break's trade date, by default the latest. since:
+    the first trade date of the new rules, by default the next weekday. Returns None if the break is gone or
+    not recurring, or this node does not know the rules.
     """
     today = at.astimezone(ZoneInfo(view.network.time_zone)).date()
     day = day or index.latest_day(which[0], today) or today
@@ -109,7 +107,7 @@ def _group(view: View, index: TradeIndex, which: tuple[str, str], day: date, at:
 
 
 def _ended(view: View, index: TradeIndex, group: Group, day: date, since: date) -> Habit | None:
-    """What ends a habit; None where the rules are not known, or compare it in another way."""
+    """Build the proposal; None if the rules are unknown or compare the fields in another way."""
     trade, cause, currency = group.trades[0], group.reason.cause, group.currency
     pair = trade.broker, trade.investor
     position = entries_archived(view.connection)
@@ -151,7 +149,7 @@ def _ended(view: View, index: TradeIndex, group: Group, day: date, since: date) 
 
 
 def next_weekday(day: date) -> date:
-    """The next day on which people trade, as far as the week says so."""
+    """Return the next Monday to Friday after a day, ignoring holidays."""
     found = day + timedelta(days=1)
     while found.weekday() >= _SATURDAY:
         found += timedelta(days=1)
@@ -161,7 +159,7 @@ def next_weekday(day: date) -> date:
 def _parted(
     view: View, index: TradeIndex, pair: tuple[str, str], day: date, alike: tuple[str, ...]
 ) -> Iterator[Result]:
-    """The first result of each trade of a day between two sides that shows a habit."""
+    """Yield each trade's first result that shows the difference, for two sides and a day."""
     listed = index.of_day(pair[0], day, only_open=False)
     names = [one.id for one in listed if (one.broker, one.investor) == pair]
     seen = set[str]()
@@ -175,7 +173,7 @@ def _parted(
 
 
 def _allowed(results: Iterable[Result], cause: Cause, currency: str) -> Iterator[Allowed]:
-    """What has to be allowed: of each field that the habit parts, as much as it was apart."""
+    """Yield, for each affected field, a tolerance equal to its largest difference."""
     most = dict[tuple[str, str], Decimal]()
     for result in results:
         assert result.diagnosis is not None, "it shows the habit"
@@ -191,7 +189,7 @@ def _allowed(results: Iterable[Result], cause: Cause, currency: str) -> Iterator
 
 
 def _beside(allowed: Allowed, rules: Rules) -> Allowed | None:
-    """The same beside what holds now; None where that goes by percent or looks at nothing: it stays."""
+    """Combine a proposed tolerance with the current one; None unless that is exact or absolute."""
     compared = rules.compare.block if allowed.level == "block" else rules.compare.fund
     tolerance = compared.tolerances[allowed.field]
     if tolerance.code not in (Code.EXCT, Code.MNMX):
@@ -227,7 +225,7 @@ def _changed(rules: Rules, allowed: Sequence[Allowed], holder: Role) -> Rules:
 
 
 class _Again:
-    """Matches trades again, each alone, by other rules."""
+    """Matcher that reruns single trades under other rules."""
 
     def __init__(self, view: View, rules: Rules, contract: Contract) -> None:
         self._view = view
@@ -236,7 +234,7 @@ class _Again:
         self._zone = ZoneInfo(view.network.time_zone)
 
     def agrees(self, result: Result) -> bool:
-        """Whether what both sides had said by a result agrees by the other rules."""
+        """Return whether the messages behind a result would match under the other rules."""
         state: dict[str, Canonical | None] = {}
         at = datetime.combine(result.terms.trade_date, time(9), self._zone)
         last: Result | None = None

@@ -1,4 +1,4 @@
-"""Messages that wait for the ledger, such as in an outage: no trade tells of them yet."""
+"""Count messages that wait for the ledger, as in an outage, and so appear in no trade yet."""
 
 from datetime import datetime
 from typing import Final
@@ -7,7 +7,7 @@ from node.inspection.view import View
 from node.register.ledger_time import microseconds_of
 from node.store.store import each
 
-USUAL_SECONDS: Final = 10  # on its way to the ledger a message is not worth a word for so long
+USUAL_SECONDS: Final = 10  # a shorter wait for the ledger is not reported
 
 # The outbox keeps the order in which they came: the first one has waited longest.
 _WAITING: Final = "FROM outbox WHERE kind = 'submission' AND sender = ?"
@@ -21,7 +21,7 @@ _RECEIVED: Final = """
 
 
 def held_up(view: View, institution: str, at: datetime) -> int:
-    """How many messages of an institution wait, once one has waited for longer than usual."""
+    """Count an institution's messages in the outbox; 0 unless one has waited over USUAL_SECONDS."""
     first = each(view.connection, _FIRST, institution)
     if not first:
         return 0

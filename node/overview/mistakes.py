@@ -1,4 +1,4 @@
-"""What is wrong with a message, in Japanese: by its code, or else by its rule and its field."""
+"""Describe a message's problems in Japanese: by code, or else by rule and field."""
 
 import re
 from typing import Final
@@ -7,7 +7,7 @@ from adapters.messages import CodedText, render
 from canonical.problems import Problem, Rule
 
 NO_FIELDS: Final = ("file", "row", "message")
-"""What a problem names as its field where it stands at none."""
+"""The values of a problem's field that mean it concerns no particular field."""
 _DAYS: Final = frozenset(("trade_date", "settlement_date"))
 _NUMBERS: Final = frozenset(
     ("quantity", "price", "gross", "commission", "consumption_tax", "charge", "accrued", "net")
@@ -17,7 +17,7 @@ _POWER: Final = re.compile(r"\d[Ee][+-]?\d+$")  # as spreadsheets shorten long n
 
 
 def mistake(problem: Problem) -> str:
-    """What is wrong, and what to do where that does not go without saying."""
+    """Describe a message's problem in Japanese, with the remedy if that is not obvious."""
     return of_units(problem) or render("ja", f"problem_{_fault_of(problem)}")
 
 
@@ -54,5 +54,5 @@ def _malformed(problem: Problem) -> str:
 
 
 def parts_of(problem: Problem) -> set[str]:
-    """The names in the canonical place."""
+    """Return the segments of a problem's dotted canonical path."""
     return set(problem.path.split("."))

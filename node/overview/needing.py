@@ -1,4 +1,4 @@
-"""Which open trades need an institution, whatever their trade date: those that Today says so of."""
+"""Find the open trades, of any trade date, on which an institution must act."""
 
 from datetime import datetime
 
@@ -11,7 +11,7 @@ from node.trade_index.index import TradeIndex
 
 
 def needing(view: View, index: TradeIndex, institution: str, at: datetime, facts: Facts) -> frozenset[str]:
-    """Their ids. facts: kept by whoever asks again."""
+    """Return the ids of all open trades on which an institution must act. facts: a reusable cache."""
     role = view.register.now.by_lei[institution].role
     trades = facts.of(view, institution, index.every_open(institution), at)
     return frozenset(one.id for one in trades if acts_of(reason_of(one, role), role) is not Acts.THEY)

@@ -1,4 +1,4 @@
-"""What an institution's own messages call a correction, so that a step can be said in its reader's terms."""
+"""Find the term for a correction in an institution's own messages, so that advice can use it."""
 
 from collections.abc import Iterator
 from functools import lru_cache
@@ -14,7 +14,7 @@ _FIGURES = {Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION}
 
 
 def word_for_corrections(view: View, institution: str) -> str:
-    """Such as "訂正", or "J (71=1)"; empty where an institution's clients have several words, or none."""
+    """Return an institution's term for a correction ("訂正", "J (71=1)"); empty if none or several."""
     words = set(_words(view, institution))
     return words.pop() if len(words) == 1 else ""
 

@@ -1,4 +1,4 @@
-"""What the store knows of open trades, as far as it was released; what has not changed is not read again."""
+"""Read the released state of open trades from the store, caching those that are unchanged."""
 
 import json
 from collections import defaultdict
@@ -39,7 +39,7 @@ _MATCHED = [one.value for one in Status if one.is_matched]
 
 
 class Followed:
-    """What follows from a list of trades alone: found once, as long as it is the same list."""
+    """Cache of values computed from a list of trades, cleared when another list object is passed."""
 
     def __init__(self) -> None:
         self._listed: Sequence[IndexedTrade] = ()
@@ -48,7 +48,7 @@ class Followed:
     def __call__(
         self, listed: Sequence[IndexedTrade], find: Callable[[Sequence[IndexedTrade]], Found]
     ) -> Found:
-        """What a function finds in a list."""
+        """Return `find(listed)`, computed once per list."""
         if self._listed is not listed:
             self._listed, self._found = listed, {}
         if find not in self._found:
@@ -58,7 +58,7 @@ class Followed:
 
 
 class Facts:
-    """Reads open trades, and again only those that have changed since. Used by one thread at a time."""
+    """Caching reader of open trades, which rereads only those that changed. Not thread-safe."""
 
     def __init__(self) -> None:
         self.causes = Causes()
@@ -74,7 +74,7 @@ class Facts:
     def of(
         self, view: View, institution: str, listed: Sequence[IndexedTrade], at: datetime
     ) -> list[OpenTrade]:
-        """The open trades of a list, as an institution knows them that they are of."""
+        """Read the details of the listed open trades, as `institution` may see them."""
         securities = _securities(view)
         found = self._known.get(institution, {})
         if self._listed[0] != institution or self._listed[1] is not listed:
@@ -107,7 +107,7 @@ class Facts:
 
 
 def one_trade(view: View, institution: str, listed: IndexedTrade, at: datetime) -> OpenTrade:
-    """One trade, with the other side's that was probably meant, wherever that stands."""
+    """Read one trade's details, with its probable counterpart if it is unmatched."""
     (trade,) = Facts().of(view, institution, [listed], at)
     if len(trade.spoke) > 1:
         return trade
@@ -203,7 +203,7 @@ def _fund(told: dict[str, Any]) -> FundState:
 
 
 def _lacking(view: View, trade: OpenTrade) -> tuple[frozenset[Lack], frozenset[Role]]:
-    """What is missing of a trade that waits, and whose funds are more than their block."""
+    """Return a pending trade's missing inputs, and the sides that over-allocate their block."""
     if trade.status not in (TradeStatus.PENDING, TradeStatus.DISQUALIFIED):
         return frozenset(), frozenset()
     half = view.record(half_key(trade.id), Half)
@@ -236,7 +236,7 @@ def _held(view: View, names: AbstractSet[str], at: datetime) -> Iterator[tuple[s
 
 
 def _perhaps_meant(listed: Iterable[IndexedTrade]) -> tuple[IndexedTrade, ...]:
-    """The trades with one side that come near to one of the other side."""
+    """Return the unpaired trades that nearly match one from the other side."""
     alone = defaultdict[Role, list[IndexedTrade]](list)
     for trade in listed:
         if len(trade.spoke) == 1:
@@ -261,7 +261,7 @@ def _like_any(trades: Iterable[IndexedTrade], others: Sequence[IndexedTrade]) ->
 
 
 def _faces(trade: IndexedTrade) -> Iterator[Hashable]:
-    """What it has in common with one that is like it in all but one thing."""
+    """Yield a trade's terms with each one left out in turn, as keys for near matches."""
     between, code = (trade.broker, trade.investor), trade.japan_code or trade.isin
     terms = (trade.side, code, trade.trade_date, trade.quantity)
     for place in range(len(terms)):

@@ -1,7 +1,7 @@
-"""The correction that a step asks for, as rows of the reader's own file.
+"""Write a suggested correction as rows in the viewer's own file format, ready to send.
 
-The reader's last message about the trade is taken as it came, and figures are changed where they stood. What
-comes out is read again through the client's mapping: rows that do not say just what they should go nowhere.
+The viewer's last message about the trade is copied, with figures changed in place. The rows are then parsed
+again through the client's mapping, and discarded unless they state exactly the correction.
 """
 
 from collections.abc import Iterator, Sequence
@@ -36,7 +36,7 @@ class _Came(NamedTuple):
 
 
 def ready_rows(view: View, institution: str, correction: Correction) -> tuple[ReadyRow, ...]:
-    """The rows that a client of an institution can send; none where it sends no rows, or it is not safe."""
+    """Build a correction as file rows; none if the client sends no such files, or it is not safe."""
     if correction.account is None or correction.has_more:
         return ()
     came = next(_came(view, institution, correction), None)
@@ -114,7 +114,7 @@ def _written_like(before: str, value: str) -> str:
 
 
 def _unused(view: View, institution: str, reference: str) -> str:
-    """A name for the correction that the institution has given to nothing yet."""
+    """Return a reference for the correction that the institution has not used yet."""
     number = 1
     while True:
         name = f"{reference}-R{number}"
@@ -124,7 +124,7 @@ def _unused(view: View, institution: str, reference: str) -> str:
 
 
 def _says_it(came: _Came, raw: bytes, correction: Correction) -> bool:
-    """Whether rows, read again, say what was sent before but for what is to be corrected."""
+    """Return whether the rows, parsed again, equal the original apart from the correction."""
     before = _told(came, (came.native,))
     after = _told(came, came.client.decode(raw))
     if not before or len(before) != len(after):
@@ -148,7 +148,7 @@ def _says_it(came: _Came, raw: bytes, correction: Correction) -> bool:
 
 
 def _told(came: _Came, native: Sequence[Decoded]) -> list[dict[str, Any]]:
-    """What native messages say, as data; nothing where there is anything wrong with them."""
+    """Parse native messages to canonical data; empty if they have any problem."""
     if len(native) != 1 or native[0].problems:
         return []
     found = came.client.read(came.name, native, came.client.given(None, came.source))

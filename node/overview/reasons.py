@@ -1,4 +1,4 @@
-"""Why one trade is open, and which side must act: from what is known of it alone."""
+"""Classify why one trade is open and which side must act, from its facts alone."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -14,25 +14,25 @@ from canonical.result import Difference, Status, TradeStatus, parting
 from node.overview.facts import OTHER, Held, Lack, OpenTrade
 
 REFUSING = ("affirmation", "response")
-"""Differences by which a side refuses what the other says. The value is its reason."""
+"""The fields in which one side rejects the other's figures. The value is its reason."""
 
 
 class Kind(StrEnum):
-    """What keeps a trade open."""
+    """The kind of reason that keeps a trade open."""
 
-    REFUSED = "refused"  # the reader's own message about it was not taken
-    ONE_SIDED = "one_sided"  # one side has said nothing
-    NEARLY = "nearly"  # the two sides' trades fit in all but one thing
-    TWICE = "twice"  # the reader has sent it as new, and probably corrects an earlier one with it
-    AGREED = "agreed"  # the reader has sent it as new, and has agreed the same order already
+    REFUSED = "refused"  # the viewer's own message about it was rejected
+    ONE_SIDED = "one_sided"  # one side has sent nothing
+    NEARLY = "nearly"  # near match: the two sides' trades differ in one term
+    TWICE = "twice"  # the viewer sent as new what is probably a correction
+    AGREED = "agreed"  # the viewer sent as new an order that is already agreed
     AMBIGUOUS = "ambiguous"  # it fits several of the other side's
     DIFFERS = "differs"  # both have stated it, and differ
-    REJECTED = "rejected"  # a side refuses what the other has stated
-    OVER = "over"  # a side's funds are more than its block
-    SPLIT = "split"  # the investor has not split all of the block
+    REJECTED = "rejected"  # one side rejects the other's figures
+    OVER = "over"  # a side's allocations exceed its block
+    SPLIT = "split"  # the investor has not allocated the whole block
     FIGURES = "figures"  # the broker has not stated all figures
     WORD = "word"  # the investor has neither stated its figures nor affirmed
-    OWN = "own"  # the investor has not stated its figures, and hears the broker's only then
+    OWN = "own"  # the investor has not stated its figures, and sees the broker's only then
     UNAFFIRMED = "unaffirmed"  # the agreed rules would affirm, and come to other figures than the broker
     TRUST_BANK = "trust_bank"  # both agree, and the trust bank has not affirmed
     CANCEL_ASKED = "cancel_asked"  # after match agreed
@@ -43,7 +43,7 @@ class Kind(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Parted:
-    """One difference. account: the fund; None for the block. broker, investor: both values."""
+    """A mismatched field with both sides' values. account: the fund; None for the block."""
 
     account: str | None
     field: str
@@ -53,11 +53,11 @@ class Parted:
 
 @dataclass(frozen=True, slots=True)
 class Reason:
-    """The first cause for which a trade is open.
+    """The first reason why a trade is open.
 
-    acts: the sides that must; none where both wait for somebody else. by: the side that it speaks of, where
-    that is one. cause: as it was diagnosed. parted: where the cause shows. says: why somebody refuses.
-    alike: what else trades must have in common to be told together.
+    acts: the sides that must act; empty if both wait for a third party. by: the side that the reason is
+    about, if any. cause: the diagnosis. parted: the mismatches that it explains. says: the reason given for a
+    rejection. alike: what else trades must share to be grouped.
     """
 
     kind: Kind
@@ -74,7 +74,7 @@ NOBODY: frozenset[Role] = frozenset()
 
 
 def reason_of(trade: OpenTrade, reader: Role) -> Reason:
-    """Why a trade is open. reader: who asks; what was refused to it, nobody else knows."""
+    """Classify why a trade is open. reader: the viewing side, which alone knows its rejections."""
     if trade.held is not None:
         return Reason(Kind.DISPUTED if trade.held is Held.DISPUTED else Kind.HELD, NOBODY)
     if trade.refusal is not None:
@@ -91,7 +91,7 @@ def reason_of(trade: OpenTrade, reader: Role) -> Reason:
 
 
 def _alone(trade: OpenTrade, reader: Role) -> Reason:
-    """Of a trade without a counterpart."""
+    """Classify a trade without a counterpart."""
     if trade.partner is not None:
         parted = tuple(Parted(None, each.field, each.broker, each.investor) for each in trade.partner.apart)
         return Reason(Kind.NEARLY, BOTH, parted=parted, alike=tuple(each.field for each in parted))
@@ -102,7 +102,7 @@ def _alone(trade: OpenTrade, reader: Role) -> Reason:
     if trade.repeats:
         return _of(Kind.AGREED, reader)
     if len(trade.spoke) > 1:
-        return Reason(Kind.HELD, NOBODY)  # the other side has just spoken: what follows is on its way
+        return Reason(Kind.HELD, NOBODY)  # both have sent; the result is pending
     (spoke,) = trade.spoke
     return _of(Kind.ONE_SIDED, OTHER[spoke])
 
@@ -165,7 +165,7 @@ def _of_cause(cause: Cause, found: list[tuple[str | None, Difference]]) -> Itera
 
 
 def _most_telling(found: Iterable[Parted]) -> tuple[Parted, ...]:
-    """Of what differs in the block and in its funds, the funds; the block, where it is the whole trade's."""
+    """Prefer fund mismatches to the block's, unless the field belongs to the whole trade."""
     every = tuple(found)
     of_block = tuple(each for each in every if each.account is None)
     of_funds = tuple(each for each in every if each.account is not None)
@@ -175,12 +175,12 @@ def _most_telling(found: Iterable[Parted]) -> tuple[Parted, ...]:
 
 
 def fee_in(fees: str, kind: str) -> str:
-    """The amount of one kind in "exchange 120, stamp 200"."""
+    """Return the amount of one kind of fee from a text like "exchange 120, stamp 200", or "0"."""
     return dict(part.split(" ", 1) for part in fees.split(", ") if part).get(kind, "0")
 
 
 def to_act(cause: Cause) -> frozenset[Role]:
-    """The side that departs from what is agreed, or whose figure nothing explains; else both."""
+    """Return the side whose figure departs from the agreed rules or is unexplained; else both."""
     wrong = [is_wrong(cause, view) for view in (cause.broker, cause.investor)]
     if cause.kind not in (CauseKind.EXPLAINED, CauseKind.UNEXPLAINED) or wrong[0] is wrong[1]:
         return BOTH
@@ -199,7 +199,7 @@ def _calculated(difference: Difference) -> frozenset[Role]:
 
 
 def alike_of(cause: Cause) -> tuple[str, ...]:
-    """What trades have in common that differ for one reason: the way of each side, or what each says."""
+    """Return a key shared by trades that mismatch for the same reason: both sides' methods or values."""
     said: tuple[str, ...] = ()
     if cause.kind is CauseKind.STATED:
         is_fund = cause.field == "account"
@@ -216,7 +216,7 @@ def _way(cause: Cause, view: CauseView) -> str:
 
 
 def _pending(trade: OpenTrade) -> Reason:
-    """Of a trade on which nothing differs."""
+    """Classify a trade without mismatches."""
     if trade.awaits is not None or any(fund.awaits is not None for fund in trade.funds):
         return Reason(Kind.TRUST_BANK, NOBODY)
     if Lack.SPLIT in trade.lacks:
@@ -233,7 +233,7 @@ def _pending(trade: OpenTrade) -> Reason:
 
 
 def _of(kind: Kind, by: Role) -> Reason:
-    """Where a side has yet to speak."""
+    """Return the reason for a trade that awaits a message from one side."""
     return Reason(kind, frozenset({by}), by=by)
 
 

@@ -1,7 +1,7 @@
-"""Messages that an institution has sent in vain, and the open trades that they were about.
+"""Link an institution's rejected messages to the open trades that they were about.
 
-Its own node alone knows them. A message that was refused has no place on the ledger: which trade it was about
-is seen by the numbers in it that the trade goes by, such as the order's.
+A rejected message is not on the ledger, so only the institution's own node knows it. Its trade is recognised
+by the identifiers in its text, such as the order number.
 """
 
 import json
@@ -22,8 +22,8 @@ from node.store.store import each
 from node.trade_index.trades import IndexedTrade
 
 LOOKED_AT_MAX = 200  # refused messages, the latest first
-KEPT_MAX = 1_000  # of them, which were read before
-NUMBER_CHARACTERS_MIN = 4  # of an order's number: shorter ones stand everywhere
+KEPT_MAX = 1_000  # rejections that stay cached
+NUMBER_CHARACTERS_MIN = 4  # shorter order numbers would match by chance
 
 _REFUSED = """
     SELECT refused.id, refused.reference, refused.at, problems, codes, raw.id, raw.origin
@@ -35,9 +35,9 @@ _WORDS = re.compile(rb"[0-9A-Za-z_.-]+")
 
 
 class Refused(NamedTuple):
-    """A message that was refused. reference: its own. words: all that stands in it.
+    """A rejected message, split into tokens for finding its trade. words: all of its tokens.
 
-    amounts: its numbers that are not written plainly, as plain ones.
+    amounts: its formatted numbers, converted to plain decimals.
     """
 
     refusal: Refusal
@@ -48,7 +48,7 @@ class Refused(NamedTuple):
 
 
 class Refusals:
-    """Finds what was refused, and reads each such message once. Used by one thread at a time."""
+    """Finder of an institution's rejected messages, which reads each once. Not thread-safe."""
 
     def __init__(self) -> None:
         self._known: dict[str, dict[str, Refused]] = {}
@@ -56,7 +56,7 @@ class Refusals:
     def of(
         self, view: View, institution: str, listed: Sequence[IndexedTrade]
     ) -> Iterator[tuple[str, Refusal]]:
-        """The trades for which an institution's last word was refused, by id."""
+        """Yield the id and rejection of each trade whose last message from the institution failed."""
         first = min((trade.since for trade in listed), default=None)
         found = self.refused(view, institution, microseconds_of(first)) if first is not None else []
         hours = Hours(view.connection)
@@ -70,7 +70,7 @@ class Refusals:
                     yield trade.id, refused.refusal
 
     def refused(self, view: View, institution: str, since: int) -> list[Refused]:
-        """What was refused to an institution's own clients since a time, the latest first."""
+        """List the rejected messages of an institution's clients since a time, the latest first."""
         clients = (one for one in view.settings.clients if one.institution == institution)
         own = [one.name for one in clients if not one.drop_copy and not one.instructions]
         known, found = self._known.get(institution, {}), {}
@@ -103,7 +103,7 @@ def _said(rows: Sequence[bytes], reference: bytes) -> tuple[frozenset[bytes], fr
 
 
 def _numbers(view: View, trade: IndexedTrade) -> set[bytes]:
-    """What a trade goes by in the messages of both sides."""
+    """Return a trade's references and order numbers, from both sides' messages."""
     half = _half(view, trade.id)
     halves = (half, _half(view, half["other"]) if half.get("other") else {})
     stated = [one for each in halves for one in each.get("statements", ())]

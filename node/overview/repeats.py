@@ -1,7 +1,6 @@
-"""What an institution has sent as new about an order on which it has agreed already: nobody will answer that.
+"""Detect new trades that duplicate an order already agreed, which no counterparty will match.
 
-Thousands of trades may wait at a deadline. What their orders' lists say in the store is enough to pass over
-nearly all of them.
+Thousands of trades may be waiting at a deadline; the stored order links rule out nearly all of them cheaply.
 """
 
 import json
@@ -29,7 +28,7 @@ _AGREED = """
 
 
 class Repeats:
-    """Finds them, again only where a list has changed. Used by one thread at a time."""
+    """Caching finder of new trades that duplicate an agreed order. Not thread-safe."""
 
     def __init__(self) -> None:
         self._links: dict[str, tuple[IndexedTrade, frozenset[str]]] = {}
@@ -37,7 +36,7 @@ class Repeats:
         self._found: dict[str, tuple[str, ...]] = {}
 
     def of(self, view: View, institution: str, listed: Sequence[IndexedTrade]) -> dict[str, tuple[str, ...]]:
-        """The trades by id, each with the institution's agreed messages about the same order."""
+        """Map each duplicate's trade id to the institution's agreed messages for the same order."""
         if self._listed is not listed:
             self._listed, self._found = listed, dict(self._repeated(view, institution, listed))
         return self._found

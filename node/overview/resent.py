@@ -1,8 +1,8 @@
-"""Whether a message that was accepted says again what a rejected one has said, under another reference.
+"""Detect that an accepted message resubmits a rejected one under another reference.
 
-Nothing but its bytes is left of a rejected message. Its trade was stated again if three of four things that
-tell trades apart stand in them: the security, the quantity, the price and the net amount of the first fund.
-The fourth may be what was wrong; the security only if the rejection says so.
+Only the bytes of a rejected message are stored. It counts as resubmitted if they contain three of four
+values: security, quantity, price and the first fund's net amount. The fourth may be the one that was wrong;
+the security may differ only if the rejection names it.
 """
 
 import re
@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from canonical.problems import Problem
 
 ALIKE_MIN: Final = 3
-DIGITS_MIN: Final = 3  # of an amount: shorter ones stand everywhere
+DIGITS_MIN: Final = 3  # shorter amounts would match by chance
 _ORDERS: Final = ("client_order", "broker_order")
 _GROUPED: Final = re.compile(rb"(?<![\d,.])\d{1,3}(?:,\d{3})+(?:\.\d+)?(?![\d,])")
 _WITH_COMMA: Final = re.compile(rb"(?<![\d,.])\d+,\d+(?![\d,])")  # as SWIFT MT writes 2845.5
@@ -20,7 +20,7 @@ _WITH_POINT: Final = re.compile(rb"(?<![\d.])\d+\.\d+(?![\d.])")
 
 
 class Deal(NamedTuple):
-    """What tells an accepted message's trade from others. position: on the ledger."""
+    """The security codes and amounts that identify an accepted message's trade. position: on the ledger."""
 
     position: int
     reference: str
@@ -29,7 +29,7 @@ class Deal(NamedTuple):
 
 
 def deal_in(message: Mapping[str, Any], position: int) -> Deal | None:
-    """The trade that a message states, as JSON; None where it states none, or goes by an order's number."""
+    """Extract the identifying values from a message's JSON; None without a block, or with an order id."""
     block = message.get("block")
     if block is None or "terms" not in message or any(map(_is_order, message.get("links", ()))):
         return None
@@ -53,14 +53,14 @@ def _bytes(texts: Iterable[str | None]) -> Iterator[bytes]:
 
 
 def amounts_in(text: bytes) -> Iterator[bytes]:
-    """The numbers of a message that are not written plainly, such as 30,000 and 2845.50, as plain ones."""
+    """Yield the formatted numbers in a raw message, such as 30,000 and 2845.50, as plain decimals."""
     yield from (found.replace(b",", b"") for found in _GROUPED.findall(text))
     for found in (*_WITH_POINT.findall(text), *_WITH_COMMA.findall(text)):
         yield found.replace(b",", b".").rstrip(b"0").rstrip(b".")
 
 
 def says_again(deal: Deal, words: Collection[bytes], problems: Iterable[Problem]) -> bool:
-    """Whether a trade is the one that a rejected message was about. words: what stands in that."""
+    """Return whether an accepted trade resubmits a rejected message with these tokens and problems."""
     has_code = any(code in words for code in deal.codes)
     if not has_code and not any("instrument" in problem.path.split(".") for problem in problems):
         return False

@@ -21,7 +21,7 @@ from node.settlement.shown import Settling
 
 
 class SettlementException(NamedTuple):
-    """One exception. field: the settlement detail that is at fault."""
+    """An exception in settling a fund, and who must act. field: the SSI detail at fault."""
 
     field: str | None
     acts: Acts

@@ -1,6 +1,6 @@
-"""When the other side has last sent something, and by when it usually has sent all, where trades wait for it.
+"""Find when an awaited counterparty last sent something, and by when it usually has sent everything.
 
-What is usual follows from the last days on this node's ledger. Where that is too little, nothing is said.
+The usual time is the median of recent days on this node's ledger; with too few days there is none.
 """
 
 from dataclasses import dataclass
@@ -19,25 +19,23 @@ from node.trade_index.index import TradeIndex
 DAYS_BACK, DAYS, DAYS_MIN = 14, 5, 3
 LOOKED_AT_MAX = 2_000  # submissions of a day, the latest first
 
-# Of one relationship and day; reminders are what nodes say for institutions.
-
 
 @dataclass(frozen=True, slots=True)
 class Silence:
-    """By the network's clock. last: of today, when it last sent something. usual: by when it has sent all."""
+    """A counterparty's local sending times. last: its latest today. usual: when it usually finishes."""
 
     last: time | None
     usual: time | None
 
 
 class Silences:
-    """Remembers what past days were like. Used by one thread at a time."""
+    """Look-up of counterparties' sending times, which caches past days. Not thread-safe."""
 
     def __init__(self) -> None:
         self._past: dict[tuple[str, str, date], _Word | None] = {}
 
     def of(self, view: View, index: TradeIndex, institution: str, other: str, day: date) -> Silence:
-        """How it is on a day with the other side of an institution's trades."""
+        """Return when the counterparty `other` last sent on a day, and when it usually finishes."""
         past, zone = list[datetime](), ZoneInfo(view.network.time_zone)
         for back in range(1, DAYS_BACK + 1):
             place = institution, other, day - timedelta(days=back)
@@ -70,13 +68,13 @@ def _last(view: View, index: TradeIndex, institution: str, other: str, day: date
 
 
 def _last_said(view: View, position: int, sender: str) -> tuple[datetime, str | None] | None:
-    """Return the time and security of an institution's last message on the day of a ledger position."""
+    """Return the time and ISIN, if any, of a sender's last message of a position's day."""
     row = said_table.last_of_day(view.connection, position, sender, LOOKED_AT_MAX)
     return (said_at(view.connection, row[0]), row[1]) if row is not None else None
 
 
 def told(silence: Silence) -> Words | None:
-    """The same in words; None where nothing is known."""
+    """Describe a counterparty's last and usual sending times; None if neither is known."""
     last, usual = (f"{at:%H:%M}" if at else "" for at in (silence.last, silence.usual))
     if not last and not usual:
         return None

@@ -1,9 +1,6 @@
-"""How an institution's day stands, and why one trade is open: what all screens ask for.
+"""Summarize an institution's trading day and explain one open trade, for the page, API and commands.
 
-    today(view, index, lei, day, at) -> Today        day None: the latest that has trades
-    why(view, lei, reference, at) -> Why | None
-
-Who may ask for an institution, its caller knows: whoever may read its trades whole, and no third party.
+The caller must check access: only those who may read all of the institution's trades, no third parties.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -35,7 +32,7 @@ from node.trade_index.listing import trade_in_store
 from node.trade_index.trades import IndexedTrade
 
 Place = tuple[str, str, str | None]
-"""Between whom a trade is, and the ISIN of its security."""
+"""A trade's broker, investor and ISIN."""
 
 EARLIER_MAX = 1_000
 _GONE = (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
@@ -52,9 +49,9 @@ def today(
     seconds_max: float = 1.0,
     rows_max: int = ROWS_MAX,
 ) -> Today:
-    """How the trades of a trade date stand for an institution. day: by default the latest that has any.
+    """Summarize an institution's trades and breaks of a trade date, by default the latest with trades.
 
-    facts: kept by whoever asks again. seconds_max: for how long the index may catch up first.
+    facts: a cache to reuse between calls. seconds_max: the time allowed for the index to catch up first.
     """
     with index.with_news(view, seconds_max) as filled:
         now = at.astimezone(ZoneInfo(view.network.time_zone)).date()
@@ -133,7 +130,7 @@ def _settlement(
 
 
 def why(view: View, institution: str, reference: str, at: datetime) -> Why | None:
-    """Why the latest trade that a reference or an id names is open; None where the institution has none."""
+    """Explain why the latest trade with a reference or id is open; None if the institution has none."""
     names = trades_of(view, reference, institution)
     known = (trade_in_store(view.connection, name) for name in names)
     found = [one for one in known if one is not None and institution in (one.broker, one.investor)]
@@ -196,7 +193,7 @@ def _details(cause: OpenCause | None) -> Iterator[FigurePair]:
 
 
 def reader_of(view: View, institution: str) -> Reader:
-    """Whose view it is."""
+    """Build an institution's viewer: its role, all institutions' names and its term for a correction."""
     known = view.register.now.by_lei
     names = {lei: one.name for lei, one in known.items()}
     return Reader(known[institution].role, names, word_for_corrections(view, institution))

@@ -1,7 +1,7 @@
-"""What is open, why, and who must act, as one side of the trades sees it: the models that all readers get.
+"""The models of open trades and breaks, as one side of the trades sees them.
 
-The page, `/v1/today` of the API, `yakujo today` and `yakujo why` tell the same. Figures are plain text; words
-have their thousands set apart. All times are in UTC.
+The page, `/v1/today`, `yakujo today` and `yakujo why` all use them. Figures are plain decimal text; sentences
+have thousands separators. All times are in UTC.
 """
 
 from datetime import date, datetime
@@ -14,14 +14,14 @@ from node.base.printed import PrintedModel
 
 
 class Words(PrintedModel):
-    """One thing in English and in Japanese, each written by itself. It is text, never markup."""
+    """A text in English and in Japanese. Both are plain text, never markup."""
 
     en: str
     ja: str
 
 
 class Acts(StrEnum):
-    """Who must act, from the reader's side."""
+    """The party that must act on a break, from the viewer's perspective."""
 
     YOU = "you"
     THEY = "they"  # the other side, or who else keeps a trade waiting, such as a trust bank
@@ -29,12 +29,12 @@ class Acts(StrEnum):
 
 
 class OpenRow(PrintedModel):
-    """One difference of an open trade, or the trade itself where nothing is to be compared.
+    """One mismatch of an open trade, or the trade itself if there is nothing to compare.
 
-    trade: its id. security: code and, where the network knows it, name. account: the fund that differs; None
-    for the block. field: the canonical name of what differs. yours, theirs: both figures of it. reference: of
-    the reader's message, or of the other side's while the reader has sent none.
-    since: when it was first spoken of.
+    trade: its id. security: the code and, if the network knows it, the name. account: the mismatched fund;
+    None for the block. field: the canonical field name. yours, theirs: both sides' values. reference: of the
+    viewer's message, or the counterparty's if the viewer has sent none. since: the time of the trade's first
+    message.
     """
 
     trade: str
@@ -50,15 +50,14 @@ class OpenRow(PrintedModel):
 
 
 class OpenCause(PrintedModel):
-    """Open trades with one counterparty that have one cause. Each trade stands under its first cause alone.
+    """A break: open trades with one counterparty and one cause. A trade appears only under its first cause.
 
-    key: stays as long as the cause does. acts, whose: who must act, and by name, such as "the trust bank".
-    one_sided: only the other side has spoken of these trades. count: of trades; each side's report of one,
-    where a single thing keeps the two apart, counts as one trade. title: what differs, and why.
-    text: what it comes to. step: what the reader does next; None where it can only wait.
-    amount, currency: the sum of the differences in money, if it is money.
-    rows: the first of them, the oldest first; more: how many are left out.
-    habit: a way of calculating that a change of the two sides' rules would make harmless.
+    key: stable while the break lasts. acts, whose: who must act, and its name, such as "the trust bank".
+    one_sided: only the counterparty has sent these trades. count: of trades; a near match counts once. title:
+    what differs, and why. text: the extent. step: what the viewer should do; None if it can only wait.
+    amount, currency: the sum of the differences, if they are money. rows: the first rows, oldest first. more:
+    the number left out. habit: a recurring rounding difference that a change of the two sides' rules would
+    end.
     """
 
     key: str
@@ -79,22 +78,20 @@ class OpenCause(PrintedModel):
 
 
 class Today(PrintedModel):
-    """How an institution's trades of a trade date stand.
+    """A summary of an institution's trades and breaks on one trade date.
 
-    at: as of when. deadline: the next one of the day; None where none is left, or none agreed on.
-    trades: all but the cancelled ones = agreed + open + unknown. unknown: those that rest on a destroyed day.
-    open = needs_you + waits. Two trades that a single thing keeps apart count as one, as in each cause.
-    one_sided: how many of needs_you only the other side has spoken of. causes: the most urgent first: what
-    needs the reader, then what only the other side has spoken of, then what waits.
-    earlier: how many trades of earlier trade dates are open.
-    complete_from: the first trade date of which all trades are known; None where that is all of them.
-    settlement: why agreed trades would not settle, of this day and of earlier ones that settle later or
-    should have in the last ten days; which cancelled ones still can; and what custodians have answered that
-    belongs to nothing, without rows. None of the numbers counts them.
-    rejected: the institution's own messages of the day that were rejected and not sent again, and are about
-    no open trade; without rows, and in none of the numbers.
-    delayed: answers, instructions and matching that an error has set aside at the service provider, of any
-    day; in none of the numbers.
+    at: the time of the summary. deadline: the day's next one; None if none is left or agreed. trades: agreed
+    + open + unknown, without cancelled ones. unknown: trades that depend on a destroyed day. open: needs_you
+    + waits; a near match counts once. one_sided: the part of needs_you that only the counterparty has sent.
+    causes: the breaks, most urgent first: those that need the viewer, then one-sided ones, then those that
+    wait. earlier: the number of open trades of earlier dates. complete_from: the first trade date that is
+    fully indexed; None if all are.
+
+    No count includes the following. settlement: agreed trades that would fail, of this day and of earlier
+    ones due later or in the last ten days; cancelled trades that can still settle; and, without rows,
+    custodian answers that match no instruction. rejected: the institution's messages of the day that were
+    rejected, not resent and about no open trade; without rows. delayed: answers, instructions and matching of
+    any day that an error has put on hold at the service provider.
     """
 
     institution: str
@@ -119,9 +116,9 @@ class Today(PrintedModel):
 
 
 class FigurePair(PrintedModel):
-    """One field of a trade as both sides have it. account: the fund; None for the block.
+    """Both sides' values of one field of a trade. account: the fund; None for the block.
 
-    calculated: what the agreed rules make of it, where that has been released.
+    calculated: the value by the agreed rules, if that has been released.
     """
 
     account: str | None
@@ -133,9 +130,9 @@ class FigurePair(PrintedModel):
 
 
 class ReadyRow(PrintedModel):
-    """What the reader can send as it is. file: in which its last message came. header: of the columns.
+    """A correction in the viewer's own file format, ready to send. row: one line per fund.
 
-    row: a line for each fund.
+    file: the name of the file that held the original message. header: the line of column names.
     """
 
     file: str
@@ -144,13 +141,12 @@ class ReadyRow(PrintedModel):
 
 
 class Why(PrintedModel):
-    """Why one trade is open, who must act and how; or that nothing is left to do.
+    """An explanation of why one trade is open and who must do what, or that nothing is left to do.
 
-    title: what was traded. cause: the key of its cause in Today. acts, whose: as of that; None where nobody
-    must. figures: those that differ.
-    rows: what the step says, ready to send, where the reader sends files of rows and it can be made safely.
-    also: ids of other trades that the same reference belongs to.
-    delayed: what of it is undelivered or on hold at the service provider; None where nothing is.
+    title: what was traded. cause: the key of its break in Today. acts, whose: who must act; None if nobody.
+    figures: the mismatched ones. rows: the correction, ready to send, if the viewer sends files and it can be
+    made safely. also: the ids of other trades with the same reference. delayed: any work on it that is
+    undelivered or on hold at the service provider.
     """
 
     trade: str

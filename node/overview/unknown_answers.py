@@ -1,7 +1,4 @@
-"""What custodians have answered that belongs to no instruction, as their institution reads it.
-
-unknown_answers(view, institution, day) -> causes, each without trades
-"""
+"""Report custodian answers that refer to no known settlement instruction."""
 
 import json
 from collections.abc import Iterator
@@ -26,7 +23,7 @@ _REFUSED = """
 
 
 def unknown_answers(view: View, institution: str, day: date) -> Iterator[OpenCause]:
-    """Those that came on a day, the latest first."""
+    """Yield a break for each of a day's custodian answers with an unknown reference, latest first."""
     zone = ZoneInfo(view.network.time_zone)
     begins, ends = (
         int(datetime.combine(day + timedelta(days), time(), zone).timestamp()) * 1_000_000 for days in (0, 1)

@@ -1,10 +1,7 @@
-"""Messages that an institution has sent in vain and that are about none of its open trades, as it reads them.
+"""Report an institution's rejected messages that belong to none of its open trades.
 
-Unplaced().of(view, institution, days, placed) -> causes, each without trades
-
-Nobody else knows of them: while the other side has said nothing either, no trade tells that one is missing. A
-message is left out once its author has said something else that goes by a number which stands in it, or that
-says the same trade again.
+Until the counterparty sends its side, no trade shows that such a message is missing. A rejection is no longer
+listed once its sender has sent another message with one of its identifiers, or with the same trade.
 """
 
 import hashlib
@@ -49,7 +46,7 @@ class _Names(NamedTuple):
 
 
 class Unplaced:
-    """Finds them again and again, and reads only what was said since. Used by one thread at a time."""
+    """Caching finder of rejected messages that belong to no open trade. Not thread-safe."""
 
     def __init__(self, refusals: Refusals) -> None:
         self._refusals = refusals
@@ -59,12 +56,12 @@ class Unplaced:
     def of(
         self, view: View, institution: str, days: tuple[date, date | None], placed: Collection[Refusal]
     ) -> tuple[OpenCause, ...]:
-        """Those that came on some days, by what is wrong with them. days: the first, and that after the last.
+        """Return the unresolved rejections of some days as breaks, one per kind of problem.
 
-        placed: what open trades tell of already.
+        days: the first day and the day after the last. placed: rejections already shown with open trades.
         """
         begins, ends = (_begin(view, day) if day is not None else None for day in days)
-        last: dict[str, Refused] = {}  # who sends a message again in vain has one to correct
+        last: dict[str, Refused] = {}  # a message rejected repeatedly is listed once
         for one in self._refusals.refused(view, institution, begins or 0):
             is_new = any(problem.rule is not Rule.DUPLICATE for problem in one.refusal.problems)
             if (ends is None or one.at < ends) and is_new and one.refusal not in placed:
@@ -79,7 +76,7 @@ class Unplaced:
         )
 
     def _is_said_since(self, view: View, institution: str, refused: Refused) -> bool:
-        """Whether its author has said anything since that goes by a number which stands in the message."""
+        """Return whether a later message has one of the rejected message's identifiers."""
         since = self._position_after(view, refused.at)
         names = self._said(view, institution, since).last
         own = names.get(refused.reference.encode(), -1)

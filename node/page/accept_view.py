@@ -1,6 +1,6 @@
-"""All trades of one cause of Today, with the figures that will hold: one press accepts them.
+"""The bulk-accept screen: all trades with one kind of break, accepted with one click.
 
-Each trade counts only as the reader sees it here, so this page stands still while it is read.
+Each trade is accepted only as the user sees it here, so this screen does not refresh itself.
 """
 
 from collections.abc import Iterator
@@ -36,9 +36,9 @@ _ACCEPTING: Final = (Act.ACCEPT, Act.AFFIRM, Act.CONFIRM)
 
 
 class Asked(PrintedModel):
-    """What the address says. done, waiting, changed: what has become of a press.
+    """The bulk-accept screen's URL parameters.
 
-    changed: ids with commas between.
+    done, waiting, changed: the result of the last click; changed has comma-separated trade ids.
     """
 
     cause: str = ""
@@ -51,7 +51,7 @@ class Asked(PrintedModel):
 
 @dataclass(frozen=True, slots=True)
 class Acceptable:
-    """A trade, and what can be accepted of it: see ActShown."""
+    """A trade on the bulk-accept screen, with its action and resulting figures as in ActShown."""
 
     row: OpenRow
     offer: Offer
@@ -61,9 +61,9 @@ class Acceptable:
 
 @dataclass(frozen=True, slots=True)
 class AcceptPage:
-    """What the template shows. cause: None where nothing of it is open any more. left: that need a look.
+    """The bulk-accept screen's data. cause: the kind of break; None if none is open any more.
 
-    more: trades of the cause that come after these.
+    left: trades that need individual attention. more: the number of further trades not shown.
     """
 
     cause: OpenCause | None
@@ -74,22 +74,22 @@ class AcceptPage:
 
     @property
     def offers(self) -> str:
-        """What the button sends."""
+        """The form value that names each trade and its action."""
         return "_".join(f"{one.row.trade}.{one.offer.name}" for one in self.trades)
 
 
 def link(cause: str, day: date) -> str:
-    """Where the trades of a cause of a day are accepted."""
+    """Return the URL of the bulk-accept screen for one kind of break and one day."""
     return f"{PATH}?{urlencode({'cause': cause, 'day': day})}"
 
 
 def views(sources: Sources) -> tuple[View, ...]:
-    """Its path."""
+    """Return the view of the bulk-accept screen."""
     return (View(PATH, Right.ACT, partial(_accept, sources)),)
 
 
 def routes(guard: Guard, asking: Asking | None) -> tuple[Route, ...]:
-    """Where the button leads."""
+    """Return the POST route of the bulk-accept button."""
     return (guard.act(PATH, Right.ACT, partial(_act, asking), FORM_BYTES_MAX),)
 
 
@@ -133,7 +133,7 @@ def _page(store: Store, rights: Rights, cause: OpenCause | None) -> AcceptPage:
 
 
 async def _act(asking: Asking | None, call: Call, reader: Reader, form: Form) -> Reply:
-    """Do it, and show what is left of the cause."""
+    """Accept the trades, and redirect to those that remain."""
     del call
     told, more = Answer(Told.LATER)
     if asking is not None:

@@ -1,4 +1,4 @@
-"""What a reader can do about a trade: the part of its page that has buttons, and what they do."""
+"""The action buttons on a trade's screen, and their POST handler."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -33,9 +33,9 @@ _NO_FIGURES = ("currency", "gross")
 
 @dataclass(frozen=True, slots=True)
 class ActShown:
-    """A button, and the figures that hold once it is pressed: a line for each fund, its account first.
+    """An action's button and its resulting figures: one line per fund, starting with the account.
 
-    whole: what holds of the trade itself, where that changes.
+    whole: the block's resulting values, if they change.
     """
 
     offer: Offer
@@ -46,10 +46,10 @@ class ActShown:
 
 @dataclass(frozen=True, slots=True)
 class ActsShown:
-    """All buttons of a trade. is_under_way: one was pressed, and the trade is about to change.
+    """A trade's action buttons and correction form. is_under_way: an action is pending.
 
-    own: the reader's figures, to be typed over; seen: as of which position. foreseen: what would follow from
-    what was typed. falls_short: even with the other side's figures the two would differ.
+    own: the correction form. seen: the ledger position shown. foreseen: the predicted result of the edits.
+    falls_short: accepting the counterparty's figures would not resolve the break.
     """
 
     acts: tuple[ActShown, ...] = ()
@@ -61,12 +61,12 @@ class ActsShown:
 
     @property
     def names(self) -> Mapping[str, Words]:
-        """What own figures are called."""
+        """The labels of the correction form's figures, by field."""
         return {one.name: name_of(one.name) for fund in self.own.funds for one in fund.figures}
 
 
 def acts_of(view: View, rights: Rights, trade: str, typed: Mapping[str, str] = _NOTHING) -> ActsShown:
-    """What a reader can do about a trade now. typed: over own figures, by the names of their fields."""
+    """Build a user's action panel for a trade. typed: edits to own figures, by field name."""
     found = offered(view, rights, trade)
     if found.standing is None or found.is_under_way:
         return ActsShown(is_under_way=found.is_under_way)
@@ -87,7 +87,7 @@ def _shown(offer: Offer) -> ActShown:
 
 
 def figures_of_offers(offers: Sequence[Offer]) -> tuple[tuple[Words, ...], list[tuple[Line, ...]]]:
-    """The figures that hold with acts, under the same columns: for each act the lines of its funds."""
+    """Return shared column labels and, for each action, one line of resulting figures per fund."""
     values = [[figures_of(fund).values for fund in offer.funds] for offer in offers]
     names = {name for of in values for one in of for name, value in one.items() if value not in _UNSAID}
     fields = sorted(names.difference(_NO_FIGURES), key=place_of)
@@ -102,7 +102,7 @@ def figures_of_offers(offers: Sequence[Offer]) -> tuple[tuple[Words, ...], list[
 
 
 def whole_of(offer: Offer) -> Iterator[tuple[Words, str]]:
-    """What holds of the trade itself with an act."""
+    """Yield the label and value of the quantity, price and dates that an action adopts, if any."""
     if offer.block is not None and offer.terms is not None:
         told = {**terms_values(offer.terms), **block_values(offer.block)}
         for field in ("quantity", "price", "trade_date", "settlement_date"):
@@ -110,12 +110,12 @@ def whole_of(offer: Offer) -> Iterator[tuple[Words, str]]:
 
 
 def routes(guard: Guard, asking: Asking | None) -> tuple[Route, ...]:
-    """Where the buttons lead. asking: None where no node hears."""
+    """Return the POST route of the action buttons. asking: None if no node is connected."""
     return (guard.act("/trades/{name}/act", Right.ACT, partial(_act, asking)),)
 
 
 async def _act(asking: Asking | None, call: Call, reader: Reader, form: Form) -> Reply:
-    """Do it, and show the trade again, with what has become of it."""
+    """Take the action, and redirect to the trade with the resulting status."""
     trade, offer = call.names["name"], form.get("offer", "")
     if asking is None:
         told = Told.LATER

@@ -1,4 +1,4 @@
-"""What waits for a second person: on the page of its trade, and together on Today."""
+"""Proposals that await approval, as shown on a trade's screen and on Today."""
 
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
@@ -30,10 +30,9 @@ ID_CHARACTERS_MAX = 300
 
 @dataclass(frozen=True, slots=True)
 class ProposalShown:
-    """An act that waits. at: by the market's clock. columns, lines, whole: the figures that will hold.
+    """A proposed action as displayed. at: in market time. columns, lines, whole: resulting figures.
 
-    security: what is traded.
-    can_answer: the reader may approve it, or turn it down: nobody approves what is his or her own.
+    can_answer: the user may approve or reject it, which the proposer never may.
     """
 
     id: str
@@ -51,7 +50,7 @@ class ProposalShown:
 def proposals_of(
     view: View, reader: Reader, *, trade: str | None = None, today: date | None = None
 ) -> tuple[ProposalShown, ...]:
-    """What waits for the reader's institution; nothing for third parties."""
+    """List the proposals that await approval at the user's institution; none for third parties."""
     rights = reader.rights
     if rights.hears is not None or not rights.institution:
         return ()
@@ -61,10 +60,7 @@ def proposals_of(
 
 @dataclass(frozen=True, slots=True)
 class TurnedDown:
-    """The answer to a trade's last proposal, which was not sent. at: by the market's clock.
-
-    has_lapsed: the person has approved it, but the trade changed first.
-    """
+    """The answer to a trade's last proposal, which was rejected or lapsed. at: in market time."""
 
     person: str
     at: datetime
@@ -72,7 +68,7 @@ class TurnedDown:
 
 
 def turned_down(view: View, reader: Reader, trade: str, seen: int) -> TurnedDown | None:
-    """Why a proposal does not wait any more. seen: as of which position the reader sees the trade."""
+    """Return who rejected a trade's last proposal, or whose approval lapsed. seen: position shown."""
     if reader.rights.hears is not None or not reader.rights.institution:
         return None
     for _, approval in list_lapses(view, reader.rights.institution, trade=trade):
@@ -149,7 +145,7 @@ def _may_approve(rights: Rights) -> bool:
 
 
 def routes(guard: Guard, asking: Asking | None) -> tuple[Route, ...]:
-    """Where the buttons lead. asking: None where no node hears."""
+    """Return the POST route that approves or rejects. asking: None if no node is connected."""
     return (guard.act("/trades/{name}/answer", Right.APPROVE, partial(_answer, asking)),)
 
 
@@ -161,7 +157,7 @@ async def _answer(asking: Asking | None, call: Call, reader: Reader, form: Form)
 
 
 async def answered(asking: Asking | None, reader: Reader, proposal: str, form: Form) -> Told:
-    """What has become of a reader's answer to a proposal."""
+    """Send a user's approval or rejection of a proposal to the node, and return the status."""
     if asking is None:
         return Told.LATER
     if len(proposal) > ID_CHARACTERS_MAX:

@@ -1,4 +1,4 @@
-"""Has the node do what people want, from the page's process: a line of JSON for each question."""
+"""Send users' requests from the page's process to the node, one line of JSON each."""
 
 import asyncio
 from collections.abc import Callable, Mapping
@@ -11,7 +11,7 @@ ANSWER_SECONDS = 15.0
 
 
 class Asking:
-    """Asks, and waits for the answers. write: to the node."""
+    """The page's client for the node's action handlers. write: sends bytes to the node."""
 
     def __init__(self, write: Callable[[bytes], object]) -> None:
         self._write = write
@@ -19,7 +19,7 @@ class Asking:
         self._waiting: dict[int, asyncio.Future[Answer]] = {}
 
     async def ask(self, person: str, about: str, what: Mapping[str, Any]) -> Answer:
-        """What a topic answers (node.desk). LATER, too, where that is not known: ask again then."""
+        """Send a request and await the response. On a timeout return LATER: the caller may retry."""
         number = next(self._numbers)
         line = Asked(number=number, person=person, about=about, what=what).model_dump_json().encode() + b"\n"
         if len(line) > REQUEST_BYTES_MAX:
@@ -36,7 +36,7 @@ class Asking:
             del self._waiting[number]
 
     def hear(self, answered: Answered) -> None:
-        """Take an answer of the node's."""
+        """Pass a response from the node to the request that waits for it."""
         waiting = self._waiting.get(answered.number)
         if waiting is not None and not waiting.done():
             waiting.set_result(Answer(answered.told, answered.more))

@@ -1,4 +1,4 @@
-"""Cash: what each fund pays and receives on a day, from open to settled. Fund values are made with it."""
+"""The cash screen: each fund's payments and receipts per settlement date, from open to settled."""
 
 from collections import Counter
 from collections.abc import AsyncIterator, Iterable, Iterator
@@ -31,16 +31,16 @@ SECONDS_MAX = 0.5  # for the index to catch up
 
 
 class Asked(PrintedModel):
-    """What the address says. day: of settlement; that of the latest trades, where it says none."""
+    """The cash screen's URL parameters. day: the settlement date; by default the latest trades'."""
 
     day: Day | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class FundCash:
-    """A fund's sums in one currency. investor: its manager's name, where the reader is not that.
+    """A fund's cash totals in one currency. investor: the manager's name, unless it is the user's.
 
-    theirs: the open trades by the other side's figures. instructed, settled: parts of what is agreed.
+    theirs: the open trades at the counterparty's figures. instructed, settled: parts of `agreed`.
     """
 
     account: str
@@ -53,28 +53,28 @@ class FundCash:
 
     @property
     def untold(self) -> Sums:
-        """What is agreed, and no custodian was told of."""
+        """The agreed totals that have not been instructed to a custodian."""
         return self.agreed - self.instructed - self.settled
 
     @property
     def whole(self) -> Sums:
-        """Agreed and open together."""
+        """The totals of agreed and open trades together."""
         return self.agreed + self.open
 
     @property
     def may_change(self) -> Decimal:
-        """By how much more is received if the other side is right; with a minus, how much less."""
+        """The change in net cash if the counterparty's figures are right; negative for less."""
         return difference(self.theirs.net, self.open.net)
 
     @property
     def amounts(self) -> dict[str, Decimal]:
-        """All of it by the names of the columns."""
+        """The amounts by column name."""
         return _amounts(self)
 
 
 @dataclass(frozen=True, slots=True)
 class DayCash:
-    """All funds of one day and currency. is_held: by the reader, which is a trust bank."""
+    """The cash of all funds for one day and currency. is_held: the user is their trust bank."""
 
     day: date
     currency: str
@@ -83,42 +83,42 @@ class DayCash:
 
     @property
     def agreed(self) -> Sums:
-        """What both sides agree on."""
+        """The totals of the agreed trades."""
         return _sum(fund.agreed for fund in self.funds)
 
     @property
     def open(self) -> Sums:
-        """The rest."""
+        """The totals of the trades that are not yet agreed."""
         return _sum(fund.open for fund in self.funds)
 
     @property
     def instructed(self) -> Sums:
-        """What custodians were told, and is yet to settle."""
+        """The totals that are instructed to custodians and not yet settled."""
         return _sum(fund.instructed for fund in self.funds)
 
     @property
     def settled(self) -> Sums:
-        """What has settled."""
+        """The totals of the settled trades."""
         return _sum(fund.settled for fund in self.funds)
 
     @property
     def untold(self) -> Sums:
-        """See FundCash."""
+        """The agreed totals that have not been instructed to a custodian."""
         return _sum(fund.untold for fund in self.funds)
 
     @property
     def whole(self) -> Sums:
-        """Both together."""
+        """The totals of agreed and open trades together."""
         return self.agreed + self.open
 
     @property
     def may_change(self) -> Decimal:
-        """See FundCash."""
+        """The change in net cash if the counterparties' figures are right."""
         return total([fund.may_change for fund in self.funds])
 
     @property
     def amounts(self) -> dict[str, Decimal]:
-        """See FundCash."""
+        """The amounts by column name."""
         return _amounts(self)
 
     @property
@@ -128,16 +128,16 @@ class DayCash:
 
     @property
     def without_open(self) -> "DayCash":
-        """The others."""
+        """A copy with only the funds that have no open trades."""
         return replace(self, funds=tuple(fund for fund in self.funds if not fund.open.trades))
 
 
 @dataclass(frozen=True, slots=True)
 class CashPage:
-    """What the template shows. day: which one. shown: its currencies, that with most trades first.
+    """The cash screen's data. shown: the chosen day by currency, the busiest first.
 
-    others: the days from today on. complete_from: see Filled. is_agreed_alone: for a third party, which hears
-    of no open trade.
+    others: the other days from today on. complete_from: see Filled. is_agreed_alone: the user is a third
+    party, which sees no open trades.
     """
 
     day: date
@@ -150,19 +150,19 @@ class CashPage:
 
     @property
     def is_instructed(self) -> bool:
-        """Whether custodians were told of any of it."""
+        """Whether any trade shown is instructed or settled."""
         return any((one.instructed + one.settled).trades for one in self.shown)
 
     @property
     def columns_without_figures(self) -> frozenset[str]:
-        """Those that are left out: what is told beside them has more room. A net of zero is a figure."""
+        """The all-zero columns, which are hidden to save space. The net column always stays."""
         told = [fund.amounts for one in self.shown for fund in one.funds]
         names = told[0].keys() - {"cash_net"} if told else ()
         return frozenset(name for name in names if not any(one[name] for one in told))
 
 
 def views(sources: Sources) -> tuple[View, ...]:
-    """Its paths."""
+    """Return the views of the cash screen and its CSV export."""
     return (
         View("/cash", Right.CASH, partial(_cash, sources), tab="cash"),
         View("/cash.csv", Right.CASH, partial(_file, sources)),
@@ -197,7 +197,7 @@ async def _cash(sources: Sources, call: Call, reader: Reader) -> Shown:
 
 
 def cash_page(rights: Rights, day: date | None, at: datetime, store: Store, index: TradeIndex) -> CashPage:
-    """What an institution pays and receives on a day, and in short on the others."""
+    """Build an institution's cash screen: one day in detail, and the coming days in summary."""
     filled = index.catch_up(store, SECONDS_MAX)
     now = at.astimezone(ZoneInfo(store.network.time_zone))
     today = now.date()
@@ -219,7 +219,7 @@ def cash_page(rights: Rights, day: date | None, at: datetime, store: Store, inde
 
 
 def _day_of_latest(rights: Rights, today: date, store: Store, index: TradeIndex) -> date | None:
-    """When most of the latest trades settle."""
+    """Return the settlement date of most of the latest trades."""
     asked = Search(limit=LATEST)
     if rights.hears is None:
         latest = index.latest_day(rights.institution, today)
@@ -251,7 +251,7 @@ def _by_day(store: Store, rights: Rights, index: TradeIndex, days: DateRange) ->
 
 
 def _agreed(every: Iterable[CashLine]) -> Iterator[CashLine]:
-    """The part on which both sides agree; nothing of what is open, nor how far it has come."""
+    """Keep only the agreed totals, without open trades or settlement progress."""
     for line in every:
         if line.agreed.trades:
             yield CashLine(

@@ -1,6 +1,6 @@
-"""Tells open pages that there is something new, by looking at the store: the node has no part in it.
+"""Detect changes of the store for open pages by polling it, without involving the node.
 
-It looks when somebody asks, and again and again only while somebody waits. Beside a busy node nobody does:
+The store is polled on demand, and repeatedly only while a page waits. Beside a busy node none does, because
 pages pause after each change.
 """
 
@@ -24,7 +24,7 @@ log = structlog.get_logger(__name__)
 
 
 class Changes:
-    """Used in the event loop alone."""
+    """Polls the store and wakes the pages that wait for a change. Use in the event loop only."""
 
     def __init__(self, settings: NodeSettings) -> None:
         self._file = settings.data_folder / STORE_FILE
@@ -37,13 +37,13 @@ class Changes:
 
     @property
     def mark(self) -> int:
-        """Another one whenever the store may hold something new."""
+        """A counter that changes whenever the store may have changed."""
         if time.monotonic() >= self._next_look:
             self._look()
         return self._mark
 
     async def run(self) -> None:
-        """Look for those who wait, until cancelled."""
+        """Poll the store while pages wait, until cancelled."""
         while True:
             try:
                 with closing(read_store(self._file)) as self._connection:
@@ -58,21 +58,21 @@ class Changes:
             await asyncio.sleep(AGAIN_SECONDS)
 
     def tell(self) -> None:
-        """There may be something new."""
+        """Advance the change counter and wake the waiting pages."""
         self._mark += 1
         self._is_waited_for.clear()
         self._changed.set()
         self._changed.clear()
 
     async def after(self, mark: int) -> int:
-        """The next mark, as soon as it is another one."""
+        """Wait until the change counter differs from `mark`, and return it."""
         while self.mark == mark:
             self._is_waited_for.set()
             await self._changed.wait()
         return self._mark
 
     def _look(self) -> bool:
-        """Tell of what is new; whether the store can be read."""
+        """Poll the store once, notify on a change, and return whether it is readable."""
         if self._connection is None:
             return False
         now = time.monotonic()

@@ -1,4 +1,4 @@
-"""The process that serves the page, as the node sees it. Whatever happens in it, the node goes on."""
+"""The node's supervisor of the page's process. A failure in that process never stops the node."""
 
 import asyncio
 import pickle
@@ -23,7 +23,7 @@ log = structlog.get_logger(__name__)
 
 
 class PageChild:
-    """Keeps the process of a node with a page running. desk: takes what people do there."""
+    """Keeps the page's process running, and passes its users' requests to `desk`."""
 
     def __init__(self, settings: NodeSettings, network: Network) -> None:
         self._settings = settings
@@ -33,14 +33,14 @@ class PageChild:
         self._requests: set[asyncio.Task[None]] = set()
 
     def take_over(self, settings: NodeSettings) -> None:
-        """Serve by these settings from here on."""
+        """Use these settings from now on, in the page's process too."""
         self._settings = settings
         self.desk.take_over(settings)
         if self._process is not None and self._process.stdin is not None:
             self._process.stdin.write(pickle.dumps(settings))
 
     async def run(self) -> None:
-        """Serve until cancelled, with a new process for each that ends."""
+        """Run the page's process until cancelled, restarting it whenever it exits."""
         try:
             await self._keep_serving()
         finally:

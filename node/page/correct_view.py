@@ -1,6 +1,6 @@
-"""A reader corrects its own figures of a trade: checked as they are typed, and again when they are sent.
+"""The form in which users correct their side's figures, validated while typing and on submission.
 
-What was typed stands there again whatever has become of it, so that nothing has to be typed twice.
+The input is shown again after any failure, so that nothing has to be typed twice.
 """
 
 from collections.abc import Callable
@@ -28,7 +28,7 @@ Framed = Callable[[Shown, Call, Reader], Reply]
 
 
 def routes(guard: Guard, asking: Asking | None, sources: Sources, framed: Framed) -> tuple[Route, ...]:
-    """Where the form leads, and where it is checked."""
+    """Return the POST routes that validate and submit the correction form."""
     view = _Correcting(asking, sources, framed)
     act = partial(guard.act, right=Right.ACT, bytes_max=FORM_BYTES_MAX)
     return (
@@ -44,7 +44,7 @@ class _Correcting:
     framed: Framed
 
     async def send(self, call: Call, reader: Reader, form: Form) -> Reply:
-        """Send what was typed; show the trade again, and what was typed unless it was sent."""
+        """Send the correction, and show the trade again, with the edits unless they were sent."""
         found = await self._typed(call, reader, form)
         own, told = found.acts.own, Told.LATER.value
         if own.is_wrong:
@@ -61,7 +61,7 @@ class _Correcting:
         return self.framed(page_shown(found, acted=told, is_typed=True), call, reader)
 
     async def check(self, call: Call, reader: Reader, form: Form) -> Reply:
-        """The form with what is wrong in it, and whether the trade would agree."""
+        """Render the form with its errors and the predicted result."""
         found = await self._typed(call, reader, form)
         return self.framed(Shown("correct.html", {"page": found, "is_typed": True}), call, reader)
 
@@ -85,6 +85,6 @@ def _figures(form: Form) -> dict[str, str]:
 
 
 def _seen(form: Form) -> int:
-    """As of which position the reader has seen the trade; none where a form was made up."""
+    """Return the ledger position that the user saw; -1 for a malformed form."""
     text = form.get(SEEN, "")
     return int(text) if text.isascii() and text.isdigit() and len(text) <= SEEN_DIGITS_MAX else -1

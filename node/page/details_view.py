@@ -1,4 +1,4 @@
-"""The book of standing details: what holds, what waits for a second person, and a form to change it."""
+"""The SSI screen: current instructions, changes that await approval, and a form to propose one."""
 
 import hashlib
 from collections.abc import Callable, Iterable, Mapping
@@ -35,9 +35,9 @@ Framed = Callable[[Shown, Call, Reader], Reply]
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """An entry as the form has it, by field. mark: by which it is chosen to be changed.
+    """An SSI as displayed, by form field. mark: the key that selects it for editing.
 
-    people: who has proposed and approved it.
+    people: its proposer and approver.
     """
 
     fields: Mapping[str, str]
@@ -48,7 +48,7 @@ class Row:
 
 @dataclass(frozen=True, slots=True)
 class Waiting:
-    """A change that nobody has answered. rows: each with what holds until then. at: by the market's clock."""
+    """An SSI change that awaits approval. rows: pairs of new and current SSI. at: in market time."""
 
     id: str
     person: str
@@ -58,12 +58,12 @@ class Waiting:
 
 
 def views(sources: Sources) -> tuple[View, ...]:
-    """The page."""
+    """Return the view of the SSI screen."""
     return (View(PATH, Right.INSTITUTION, partial(_details, sources), tab="details"),)
 
 
 def routes(guard: Guard, sources: Sources, asking: Asking | None, framed: Framed) -> tuple[Route, ...]:
-    """Where the forms lead. asking: None where no node hears."""
+    """Return the POST routes that propose and approve SSIs. asking: None if no node is connected."""
     return (
         guard.act(PATH, Right.ACT, partial(_propose, sources, asking, framed)),
         guard.act(f"{PATH}/answer", Right.APPROVE, partial(_answer, asking)),
@@ -107,13 +107,13 @@ async def _page(
 
 
 def _filled(rows: Iterable[Row | None]) -> tuple[str, ...]:
-    """What some entry says of where trades settle, in order: columns without anything hide the others."""
+    """Return the settlement fields that any row uses, so that empty columns can be hidden."""
     said = {name for row in rows if row is not None for name, value in row.fields.items() if value}
     return tuple(name for name in FIELDS[_WHERE:] if name in said)
 
 
 def _standing(entries: Iterable[Entry], today: date) -> list[Entry]:
-    """Those that hold today or later; for each keys in order of their dates."""
+    """Return the SSIs that apply today or later, ordered by key and date."""
     found: list[Entry] = []
     for one in sorted(entries, key=lambda one: ([key or "" for key in one.detail.keys], one.detail.since)):
         if found and found[-1].detail.keys == one.detail.keys and one.detail.since <= today:
@@ -151,13 +151,13 @@ def _can_answer(one: Change, reader: Reader) -> bool:
 
 
 def changes_to_approve(store: Store, reader: Reader) -> int:
-    """How many wait for the reader."""
+    """Count the SSI changes that this user can approve."""
     every = changes(store.connection, reader.rights.institution)
     return sum(one.answer is None and _can_answer(one, reader) for one in every)
 
 
 def _before(detail: StandingDetail, entries: Iterable[Entry]) -> Row | None:
-    """What holds for the same trades until a change counts."""
+    """Return the SSI that a proposed one would replace."""
     found = [
         one.detail for one in entries if one.detail.keys == detail.keys and one.detail.since <= detail.since
     ]
@@ -167,7 +167,7 @@ def _before(detail: StandingDetail, entries: Iterable[Entry]) -> Row | None:
 async def _propose(
     sources: Sources, asking: Asking | None, framed: Framed, call: Call, reader: Reader, form: Form
 ) -> Reply:
-    """Have it wait for a colleague; what cannot be read is shown again."""
+    """Propose an SSI change, or show the form again with its invalid fields."""
     typed = cleaned(form)
     try:
         detail = detail_of(form)

@@ -1,11 +1,11 @@
-"""Marks in two figures what differs, down to the digit."""
+"""Highlight the digits in which two figures differ."""
 
 from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
 class Piece:
-    """A part of a figure as it is written."""
+    """A run of characters in a displayed figure, and whether to highlight it as different."""
 
     text: str
     differs: bool = False
@@ -17,7 +17,7 @@ _DIGITS = frozenset("0123456789.,-")  # of numbers and of days
 
 
 def marked(one: str, other: str) -> tuple[Pieces, Pieces]:
-    """Both figures in pieces. Of equally long numbers or days, what differs is from one digit to another."""
+    """Split two values into segments. In equally long numbers or dates only the differing span is marked."""
     if one == other:
         return _pieces(one, len(one), len(one)), _pieces(other, len(other), len(other))
     if len(one) != len(other) or not _DIGITS.issuperset(one + other):

@@ -1,9 +1,7 @@
-"""Tables as files that a spreadsheet opens rightly: however many rows, only a few are held at once.
+"""Stream tables as CSV files that spreadsheets open correctly, a few rows at a time.
 
-    exported("trades", header, rows)
-
-Figures and days are plain cells. What people have written is `text(...)`: a spreadsheet would make a number
-of 0001 and run what begins with =.
+Numbers and dates are plain cells. Wrap user input in `text(...)`: a spreadsheet would turn 0001 into a number
+and run anything that begins with =.
 """
 
 import csv
@@ -28,13 +26,13 @@ Rows = Sequence[Sequence[object]]
 
 
 def exported(name: str, header: Sequence[str], rows: AsyncIterator[Rows]) -> Reply:
-    """A file to keep. rows: some at a time. The log has who took it."""
+    """Build a response that streams batches of rows as a CSV download, and logs who fetched it."""
     headers = {"Content-Disposition": f'attachment; filename="{name}.csv"', "X-Accel-Buffering": "no"}
     return Reply(HTTPStatus.OK, b"", CSV, headers, _noted(asking.get(), name, _written(header, rows)))
 
 
 async def _noted(person: str, name: str, parts: AsyncGenerator[bytes, None]) -> AsyncGenerator[bytes, None]:
-    """The same, and a line in the log once it is over: a file that breaks off has been read, too."""
+    """Pass the chunks on, and log the export at its end, even if it breaks off."""
     size, is_whole = 0, False
     try:
         async with aclosing(parts):
@@ -47,7 +45,7 @@ async def _noted(person: str, name: str, parts: AsyncGenerator[bytes, None]) -> 
 
 
 def whole(header: Sequence[str], rows: Rows) -> bytes:
-    """The same as one piece, for a command."""
+    """Return a whole table as CSV bytes with a byte order mark, for commands."""
     return (_MARK + _lines([header, *rows])).encode("utf-8", "replace")
 
 

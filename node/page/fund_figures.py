@@ -1,9 +1,4 @@
-"""Both sides' figures of a trade, fund by fund, with the shared calculation beside them.
-
-    sheets(shown, calculation, reader) -> the block where it differs, then each fund
-
-A sheet has a row for each figure that somebody states.
-"""
+"""Compare both sides' figures of a trade, fund by fund, with the shared calculation beside them."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -40,7 +35,7 @@ Texts = Mapping[str, str]
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One figure. calculated: by the agreed rules. working: how, where that needs no words."""
+    """One figure of both sides. calculated: by the agreed rules. working: its arithmetic, if simple."""
 
     field: str
     name: Words
@@ -52,32 +47,32 @@ class Row:
 
     @property
     def is_equal(self) -> bool:
-        """Whether both sides state the same."""
+        """Whether both sides state the same value."""
         return self.yours == self.theirs
 
 
 @dataclass(frozen=True, slots=True)
 class Sheet:
-    """The figures of a fund. account: its code; None for the block. matched: both sides agree on it."""
+    """Both sides' figures for one fund. account: its code; None for the block. matched: it is agreed."""
 
     account: str | None
     rows: tuple[Row, ...]
     matched: bool
 
     def figure(self, field: str) -> str:
-        """One figure, as the reader has it or else the other side."""
+        """Return one figure as text: the user's side's value, or else the counterparty's."""
         row = next((row for row in self.rows if row.field == field), None)
         return "".join(piece.text for piece in row.yours or row.theirs) if row is not None else ""
 
     @property
     def is_calculated(self) -> bool:
-        """Whether the shared calculation says something of it."""
+        """Whether the shared calculation has a value for any of the figures."""
         return any(row.calculated for row in self.rows)
 
 
 @dataclass(frozen=True, slots=True)
 class _Part:
-    """What somebody says of a fund, or of its part at one price. reference: its own, of this part."""
+    """One side's values for a fund, or for its part at one price, with that part's reference."""
 
     values: Texts
     reference: str | None = None
@@ -87,7 +82,7 @@ _NOTHING = _Part({})
 
 
 def sheets(shown: TradeShown, calculation: Calculation | None, reader: Role) -> Iterator[Sheet]:
-    """The block first, where it is not the same, then the funds: those that differ before the others."""
+    """Yield the comparisons: the block if it differs or no funds are stated, then funds, breaks first."""
     said = {Role.BROKER: shown.broker_said, Role.INVESTOR: shown.investor_said}
     both = said[reader], said[OTHER[reader]]
     differences = parting(shown.block_differences)
@@ -124,7 +119,7 @@ def _funds(
 
 
 def _references(state: FundShown | None, reader: Role) -> tuple[str | None, str | None]:
-    """How both sides call this part of a fund, the reader first."""
+    """Return both sides' references for a fund's part, the user's side first."""
     if state is None:
         return None, None
     both = state.broker_reference, state.investor_reference
@@ -132,13 +127,13 @@ def _references(state: FundShown | None, reader: Role) -> tuple[str | None, str 
 
 
 def _part(parts: Sequence[_Part], number: int, reference: str | None) -> _Part:
-    """The part that is called so, else the one at this place."""
+    """Find a part by its reference, or else by its position."""
     named = (part for part in parts if reference is not None and part.reference == reference)
     return next(named, parts[number] if number < len(parts) else _NOTHING)
 
 
 def _parts(said: Iterable[SaidOfTrade]) -> dict[str, list[_Part]]:
-    """What a side says of each fund: an instruction has quantities, a confirmation or calculation all."""
+    """Merge one side's values by fund: an instruction has only quantities, other messages have all."""
     kinds: dict[Kind, dict[str, list[_Part]]] = defaultdict(lambda: defaultdict(list))
     for one in said:
         for line in one.funds:
@@ -154,7 +149,7 @@ def _parts(said: Iterable[SaidOfTrade]) -> dict[str, list[_Part]]:
 
 
 def _calculated(calculation: Calculation | None) -> dict[str, list[_Part]]:
-    """The figures by the rules, with the working of each under the name of the figure and a star."""
+    """Return the calculated figures by fund, each one's working under its name plus "*"."""
     found: dict[str, list[_Part]] = defaultdict(list)
     if calculation is not None:
         steps = steps_of_funds(calculation.working, [fund.account for fund in calculation.funds])
@@ -165,7 +160,7 @@ def _calculated(calculation: Calculation | None) -> dict[str, list[_Part]]:
 
 
 def _working(step: Step) -> str:
-    """A step, as one would type it; empty where it needs words or says nothing new."""
+    """Format a calculation step as arithmetic; empty if it needs words or adds nothing."""
     if not _SUM.issuperset(step.of) or step.exact == plain(step.rounded):
         return ""
     return f"{' '.join(map(grouped, step.of.split())).replace('x', '×')} = {grouped(step.exact)}"
@@ -198,7 +193,7 @@ def _sheet(
 
 
 def _spread(values: Texts) -> dict[str, str]:
-    """Figures by name, each fee by itself; without what is nothing at all."""
+    """Give each fee its own entry, and drop the currency and zero accrued interest."""
     found = {name: value for name, value in values.items() if name not in ("fees", "currency")}
     for fee in filter(None, values.get("fees", "").split(", ")):
         kind, _, amount = fee.partition(" ")
@@ -209,7 +204,7 @@ def _spread(values: Texts) -> dict[str, str]:
 
 
 def place_of(name: str) -> tuple[int, str]:
-    """Terms first, then figures as they are added up."""
+    """Return a field's sort key: terms, then amounts in the order of addition, then settlement."""
     name = "fees" if name.startswith("fee ") else name
     if name in SETTLEMENT_FIELDS:
         return len(_ORDER) + SETTLEMENT_FIELDS.index(name), name
@@ -217,7 +212,7 @@ def place_of(name: str) -> tuple[int, str]:
 
 
 def row_of(name: str, yours: str, theirs: str, by_rules: Texts, *, differs: bool) -> Row:
-    """A figure as both sides have it."""
+    """Build the row that compares one figure, with the differing digits highlighted."""
     ours, others = (format_value(name, value) for value in (yours, theirs))
     pieces = marked(ours, others) if differs else (marked(ours, ours)[0], marked(others, others)[0])
     return Row(
@@ -232,7 +227,7 @@ def row_of(name: str, yours: str, theirs: str, by_rules: Texts, *, differs: bool
 
 
 def name_of(field: str) -> Words:
-    """What a figure is called."""
+    """Return a field's display label in English and Japanese."""
     if field.startswith("fee "):
         kind = FeeKind(field.removeprefix("fee "))
         return Words(en=_upper(ENGLISH_FEES[kind]), ja=JAPANESE_FEES[kind])

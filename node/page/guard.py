@@ -1,8 +1,4 @@
-"""Stands before every route of the page: who asks, from where, and what that person may see and do.
-
-guard.reader(call, Right.TRADES)         for a view: the reader, who has this right
-guard.act("/sign-out", None, handler)    a route that does something, by a form of the page
-"""
+"""Access control for every route of the page: origin, session, rights and CSRF token."""
 
 import hashlib
 import hmac
@@ -39,7 +35,7 @@ Acted = Callable[[Call, Reader, Form], Awaitable[Reply]]
 
 
 class Guard:
-    """Knows who asks. Raises SecretFileError where the proxy's secret cannot be had."""
+    """Authenticates and authorises page requests. Raises SecretFileError without the proxy's secret."""
 
     def __init__(self, settings: PageSettings, sign_ins: SignIns) -> None:
         self.sign_ins = sign_ins
@@ -55,9 +51,9 @@ class Guard:
         bytes_max: int = FORM_BYTES_MAX,
         bodies: tuple[str, ...] = (FORM,),
     ) -> Route:
-        """A route that does something for whoever has a right, by one of the page's own forms.
+        """Build a POST route that checks the user's right and the form's CSRF token.
 
-        bodies: with MULTIPART, files can be dropped into the form.
+        bodies: the accepted content types; include MULTIPART for file uploads.
         """
 
         async def answer(call: Call) -> Reply:
@@ -71,7 +67,7 @@ class Guard:
         return Route("POST", path, answer, bytes_max, bodies=bodies)
 
     def greet(self, method: str, headers: Mapping[str, str]) -> None:
-        """See Manners: whether the request is for this page, and an act from this page."""
+        """Reject a request for an unknown host, or a POST from another origin. See Manners."""
         origin = self._origin(headers)
         if origin is None:
             text = "the page has another address: the service provider names it, in `addresses` under [page]"
@@ -80,7 +76,7 @@ class Guard:
             raise refused(403, f"only a form of the page itself can do this: open {origin}")
 
     def name_of(self, method: str, headers: Mapping[str, str], peer: str, path: str) -> str:
-        """See Manners. Who has not signed in is sent to do so."""
+        """Return the signed-in user's name, or raise a redirect to sign-in or a 401. See Manners."""
         cookie = self.cookie_in(headers)
         is_click = headers.get("Sec-Fetch-Mode", "navigate") == "navigate"
         person = self.sign_ins.person_of(cookie, is_there=is_click)
@@ -95,38 +91,38 @@ class Guard:
         raise RefusedError(Reply(HTTPStatus.SEE_OTHER, b"", headers={"Location": place}))
 
     def place_of(self, headers: Mapping[str, str], peer: str) -> str:
-        """See Manners: where the browser is, as far as strangers can be told from one another."""
+        """Return the browser's IP address or network, for rate limits. See Manners."""
         address = self.proxy.address_behind(headers, peer) if self.proxy else peer
         return neighbourhood(address) if address else ""
 
     def dressed(self, headers: Mapping[str, str]) -> Mapping[str, str]:
-        """See Manners: what browsers must not do; who came by TLS comes by it from then on."""
+        """Return the security headers for a response, with HSTS over TLS. See Manners."""
         origin = self._origin(headers)
         if origin is None or not origin.is_encrypted:
             return HEADERS
-        if origin.host.startswith("localhost"):  # by that name the machine may show pages without TLS, too
+        if origin.host.startswith("localhost"):  # localhost may also serve other pages without TLS
             return HEADERS
         return {**HEADERS, **_HSTS}
 
     def cookie_in(self, headers: Mapping[str, str]) -> str:
-        """What the browser shows; empty for nothing."""
+        """Return the request's session cookie; empty if there is none."""
         return cookies_in(headers).get(self._cookie_name(headers), "")
 
     def browser_in(self, headers: Mapping[str, str]) -> str:
-        """The cookie by which a browser is known where somebody has signed in before."""
+        """Return the cookie that marks a browser in which a user has signed in before."""
         return cookies_in(headers).get(f"{self._cookie_name(headers)}-browser", "")
 
     def cookie_for(self, headers: Mapping[str, str], value: str) -> str:
-        """The cookie that the browser is to show from now on, until it is closed; an empty one ends it."""
+        """Build the Set-Cookie value for a session, until the browser closes. Empty deletes it."""
         return self._cookie(self._cookie_name(headers), headers, value, "" if value else "; Max-Age=0")
 
     def browser_cookie_for(self, headers: Mapping[str, str], value: str, seconds: float) -> str:
-        """The same for what knows the browser."""
+        """Build the Set-Cookie value that marks a browser as known for some seconds."""
         name = f"{self._cookie_name(headers)}-browser"
         return self._cookie(name, headers, value, f"; Max-Age={seconds:.0f}")
 
     def form_in(self, call: Call) -> Form | None:
-        """What a form holds; None where it is not one that the page has given this browser."""
+        """Parse a posted form; None if it is malformed or has the wrong CSRF token."""
         try:
             form = fields_in(call) or dict(
                 parse_qsl(
@@ -145,7 +141,7 @@ class Guard:
         return form if is_ours else None
 
     def language_of(self, headers: Mapping[str, str], person: Person | None) -> str:
-        """The reader's choice, or else what the person's file says, or what the browser asks for first."""
+        """Choose the language by the user's cookie, else their settings, else Accept-Language."""
         if (chosen := cookies_in(headers).get("language")) in LANGUAGES:
             return chosen
         if person is not None and person.language is not None:
@@ -154,14 +150,14 @@ class Guard:
         return next((one for one in asked if one in LANGUAGES), LANGUAGES[0])
 
     def while_signed_in(self, reply: Reply, call: Call) -> Reply:
-        """The reply; of events no more than come before the sign-in ends."""
+        """Wrap a streaming response so that it stops when the session ends."""
         if reply.events is None:
             return reply
         is_file = reply.content_type != EVENT_STREAM
         return replace(reply, events=self._heard(reply.events, self.cookie_in(call.headers), is_file=is_file))
 
     def reader(self, call: Call, right: Right | None) -> Reader:
-        """Who asks. Raises RefusedError for who has not the right; None: everybody who has signed in may."""
+        """Return the request's user. Raises RefusedError if they lack the right; None needs none."""
         entry = self.sign_ins.roster.entries.get(call.client)
         if entry is None:  # removed in this moment
             raise refused(401, "the service provider does not know you any more: ask it")
@@ -172,7 +168,7 @@ class Guard:
         return Reader(person, self.language_of(call.headers, person), token_of(cookie))
 
     def _is_backed(self, person: Person, cookie: str, headers: Mapping[str, str], peer: str) -> bool:
-        """Whether the proxy, where there is one, still says the same as when the person signed in."""
+        """Return whether the proxy, if there is one, still vouches for the session's user."""
         if self.proxy is None:
             return self.sign_ins.way_of(cookie) is not Way.PROXY
         named = self.proxy.named(headers, peer)
@@ -185,7 +181,7 @@ class Guard:
             async for one in events:
                 if self.sign_ins.person_of(cookie, is_there=False) is None:
                     if is_file:
-                        raise ConnectionAbortedError  # the browser says that the file is not whole
+                        raise ConnectionAbortedError  # the browser reports an incomplete download
                     yield event("signed-out", b"")
                     return
                 yield one
@@ -194,7 +190,7 @@ class Guard:
         return self._origins.get(headers.get("Host", "").lower())
 
     def _cookie_name(self, headers: Mapping[str, str]) -> str:
-        """Its own for each port: browsers show a host's cookies to all ports of it."""
+        """Return a cookie name with the port in it: browsers send a host's cookies to all ports."""
         origin = self._origin(headers)
         return f"__Host-yakujo-{self._port}" if origin and origin.is_encrypted else f"yakujo-{self._port}"
 
@@ -216,25 +212,25 @@ _LACKS = {
 
 
 def token_of(cookie: str) -> str:
-    """What a form must hold that comes from a browser with this cookie. No other site can know it."""
+    """Derive the CSRF token that a form must carry from the session cookie."""
     return hmac.digest(cookie.encode("utf-8", "replace"), b"form", hashlib.sha256).hex()
 
 
 def cookies_in(headers: Mapping[str, str]) -> dict[str, str]:
-    """All cookies of a request, by name."""
+    """Return all cookies of a request, by name."""
     pairs = (one.strip().partition("=") for one in headers.get("Cookie", "").split(";"))
     return {name: value for name, _, value in pairs}
 
 
 def onward(path: str, language: str) -> Reply:
-    """A page that leads to another one of this site at once.
+    """Render an HTML page that redirects at once to a path of this site.
 
-    Browsers show a strict cookie only where this site itself leads on, and not where another one did.
+    Browsers send a SameSite=Strict cookie only if the navigation starts on this site.
     """
     return page("onward.html", language, to=own_path(path))
 
 
 def own_path(path: str) -> str:
-    """The path, where it leads to this site; else the first page."""
+    """Return the path if it stays on this site, and "/" otherwise."""
     is_own = path.startswith("/") and path[1:2] not in {"/", "\\"} and path.isprintable()
     return path if is_own and len(path) < 2_000 else "/"  # noqa: PLR2004 - no address is longer

@@ -1,4 +1,4 @@
-"""A habit that keeps trades open, and the rules that would end it: what they change, and how to sign them."""
+"""The screen for a recurring difference: the rule change that would fix it, and how to sign that."""
 
 from collections.abc import Mapping
 from datetime import date
@@ -20,14 +20,17 @@ _TOML = "application/toml; charset=utf-8"
 
 
 class Asked(PrintedModel):
-    """What the address says. day: whose trades show the habit. since: the first trade date of the rules."""
+    """The URL parameters of the screen for a recurring difference.
+
+    day: the trade date whose trades show it. since: the first trade date of the new rules.
+    """
 
     day: date | None = None
     since: date | None = None
 
 
 def views(sources: Sources) -> tuple[View, ...]:
-    """The page of a habit, and the document to keep."""
+    """Return the views of a recurring difference and of its proposed rules as a TOML download."""
     return (
         View("/habits/{key}", Right.INSTITUTION, partial(_habit, sources)),
         View("/habits/{key}/rules.toml", Right.INSTITUTION, partial(_document, sources)),
@@ -35,7 +38,7 @@ def views(sources: Sources) -> tuple[View, ...]:
 
 
 async def _found(sources: Sources, call: Call, reader: Reader) -> tuple[Habit, Asked]:
-    """Raises RefusedError where the cause has gone."""
+    """Load the recurring difference. Raises RefusedError if it no longer occurs."""
     asked, institution, key = asked_in(call, Asked), reader.rights.institution, call.names["key"]
 
     def question(store: Store, index: TradeIndex) -> Habit | None:

@@ -1,4 +1,4 @@
-"""For Today: open trades that somebody has in hand, and those of which the other side waits to hear."""
+"""The Today screen's list of open trades that are assigned to someone or have an unanswered reminder."""
 
 from dataclasses import dataclass
 
@@ -10,13 +10,13 @@ from node.store import outcome_table
 from node.trade_index.listing import trade_in_store
 from node.trade_index.trades import IndexedTrade
 
-SPOKEN_MAX = 2_000  # trades that are looked at, the last spoken of first: most are agreed soon
+SPOKEN_MAX = 2_000  # trades to scan, latest note first: most are agreed soon
 SHOWN_MAX = 100
 
 
 @dataclass(frozen=True, slots=True)
 class HandShown:
-    """An open trade. hand: who has it. reminder: of the other side, that waits for the reader's answer."""
+    """An open trade. hand: the note that assigned it. reminder: the counterparty's, if unanswered."""
 
     trade: str
     security: str
@@ -27,7 +27,7 @@ class HandShown:
 
 
 def hands_of(view: View, institution: str) -> tuple[HandShown, ...]:
-    """Those of an institution, the ones that wait for it first: of the last spoken of, at most SHOWN_MAX."""
+    """List an institution's assigned or reminded open trades, reminders first, at most SHOWN_MAX."""
     found = dict[str, HandShown]()
     for name in outcome_table.open_assigned_trades(view.connection, institution, SPOKEN_MAX):
         spoken = about(view, institution, name)
@@ -42,7 +42,7 @@ def hands_of(view: View, institution: str) -> tuple[HandShown, ...]:
 
 
 def security_of(view: View, trade: IndexedTrade) -> str:
-    """What was traded, by its code and name."""
+    """Return the code and name of a trade's security."""
     code = trade.japan_code or trade.isin or ""
     known = (one for one in view.register.now.securities if code in (one.japan_code, one.isin))
     return next((f"{one.japan_code or one.isin} {one.name}".rstrip() for one in known), code)

@@ -1,4 +1,4 @@
-"""What a third party, such as a trust bank, begins with: the latest trades that it hears of, and cash."""
+"""The home screen of a third party, such as a trust bank: the latest trades copied to it, and cash."""
 
 from dataclasses import dataclass
 from datetime import date, datetime
@@ -20,10 +20,10 @@ SHOWN = 20
 
 @dataclass(frozen=True, slots=True)
 class HeardPage:
-    """What the template shows. institution: whose trades they are.
+    """The data of a third party's home screen. institution: whose trades they are.
 
-    day: the latest trade date of which it hears; None where it has heard nothing.
-    trades, agreed: how many there are, up to TRADES_MAX. cash: of the days from today on.
+    day: the latest trade date reported to it, if any. trades, agreed: counts, up to TRADES_MAX. cash: from
+    today on.
     """
 
     institution: str
@@ -35,7 +35,7 @@ class HeardPage:
 
 
 async def heard(sources: Sources, reader: Reader) -> Shown:
-    """The view."""
+    """Show a third party's home screen."""
     rights = reader.rights
     question = partial(heard_page, rights, sources.now())
     found = await sources.ask_together(("heard", rights.client, rights.institution), question)
@@ -43,7 +43,7 @@ async def heard(sources: Sources, reader: Reader) -> Shown:
 
 
 def heard_page(rights: Rights, at: datetime, store: Store, index: TradeIndex) -> HeardPage:
-    """The latest day, as far as a third party hears of it."""
+    """Build a third party's home screen from the latest trade date reported to it."""
     first = lines(rights, Search(limit=1), store, index).lines
     if not first:
         return HeardPage("", None, 0, 0, (), ())

@@ -1,4 +1,4 @@
-"""What was read of open trades, kept for the next one who asks."""
+"""A cache of the data loaded for open trades, shared between page requests."""
 
 from threading import Lock
 
@@ -6,7 +6,7 @@ from node.overview.reading import Facts
 
 
 class KeptFacts:
-    """For one thread at a time: whoever uses the facts holds the lock."""
+    """Cached data about open trades, and the lock that a thread must hold while it uses them."""
 
     def __init__(self) -> None:
         self.facts, self.lock = Facts(), Lock()

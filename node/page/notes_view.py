@@ -1,4 +1,4 @@
-"""What both sides have said of a trade beside its figures, who has it in hand, and what a reader can say."""
+"""The notes on a trade's screen: both sides' notes, the assignee, and the form to add one."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -27,7 +27,7 @@ Framed = Callable[[Shown, Call, Reader], Reply]
 
 @dataclass(frozen=True, slots=True)
 class NoteShown:
-    """A word as readers see it. at: by the market's clock. firm: empty where it is the reader's."""
+    """A trade note as displayed. at: in market time. firm: empty for the user's own firm."""
 
     id: str
     saying: Saying
@@ -39,11 +39,11 @@ class NoteShown:
 
 @dataclass(frozen=True, slots=True)
 class NotesShown:
-    """What was said of a trade, in order.
+    """The notes panel of a trade. said: the notes in order. hand: the current assignment.
 
-    hand: who has it. turn, last: ids of the last words, which the forms say that they follow. can_write: the
-    reader may say something; is_open: and take the trade, or remind the other side: not twice a day while
-    that has not answered. reminder: by the other side, if it waits for an answer.
+    turn, last: the ids of the last assignment and note, which the forms send back. can_write: the user may
+    add notes. is_open: the trade can be assigned or reminded of. can_remind: no own reminder is unanswered.
+    reminder: the counterparty's, if unanswered.
     """
 
     said: tuple[NoteShown, ...]
@@ -57,12 +57,12 @@ class NotesShown:
 
     @property
     def can_hand_back(self) -> bool:
-        """Whether the trade is in hand with the reader's institution."""
+        """Whether the trade is assigned to someone at the user's institution."""
         return self.hand is not None and not self.hand.firm
 
 
 def notes_of(view: View, rights: Rights, trade: str) -> NotesShown | None:
-    """What a reader sees and can say; None for a third party, who reads none of it."""
+    """Build a trade's notes panel; None for a third party, which may not read notes."""
     spoken = about(view, rights.institution, trade) if rights.hears is None else None
     if spoken is None:
         return None
@@ -84,19 +84,19 @@ def notes_of(view: View, rights: Rights, trade: str) -> NotesShown | None:
 
 
 def note_shown(view: View, reader: str, word: Word) -> NoteShown:
-    """A word as the people of an institution see it."""
+    """Prepare a note for display to the users of the institution `reader`."""
     at = moment(word.at).astimezone(ZoneInfo(view.network.time_zone))
     firm = "" if word.institution == reader else view.name_of(word.institution)
     return NoteShown(word.id, word.saying, at, word.person, firm, word.text)
 
 
 def routes(guard: Guard, asking: Asking | None, framed: Framed) -> tuple[Route, ...]:
-    """Where the forms lead. asking: None where no node hears."""
+    """Return the POST route of the note forms. asking: None if no node is connected."""
     return (guard.act("/trades/{name}/say", Right.ACT, partial(_say, asking, framed)),)
 
 
 async def _say(asking: Asking | None, framed: Framed, call: Call, reader: Reader, form: Form) -> Reply:
-    """Say it, and show the trade again. A text that was not sent is shown with the way to send it again."""
+    """Send a note and show the trade again. If that fails, offer the text for resending."""
     trade = call.names["name"]
     what = {name: form.get(name, "") for name in ("saying", "text", "after")}
     if asking is None:

@@ -1,6 +1,6 @@
-"""The operator's view: what a person must look at, clients, links, members and refusals.
+"""The operator's screens: alarms, clients, links, members and rejected messages.
 
-It shows no figure of a trade, unless the institution's people have given leave.
+They show no figures of a trade unless its institution has granted access.
 """
 
 from collections.abc import Iterable, Iterator
@@ -34,7 +34,7 @@ SPANS_MAX = 5
 
 
 class Asked(PrintedModel):
-    """What the address says. client: whose refusals. find: in the message's reference or its file's name."""
+    """Filters for rejected messages. find: text in the message's reference or file name."""
 
     client: str = ""
     find: str = ""
@@ -42,7 +42,7 @@ class Asked(PrintedModel):
 
 @dataclass(frozen=True, slots=True)
 class ClientLine:
-    """A client. sessions: of a link that has any."""
+    """One client's row on the operator's screen. sessions: those of its link, if it has any."""
 
     name: str
     institution: str
@@ -53,12 +53,12 @@ class ClientLine:
 
     @property
     def is_away(self) -> bool:
-        """Whether it has sessions, and none is logged on."""
+        """Whether the client has sessions and none is logged on."""
         return bool(self.sessions) and not any(session.connected for session in self.sessions)
 
 
 class ToldProblem(NamedTuple):
-    """A fault of a message. text, value: empty without leave. lines: where it is."""
+    """A rejected message's problem. text, value: empty without access. lines: its line numbers."""
 
     field: str
     rule: str
@@ -69,9 +69,9 @@ class ToldProblem(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class RefusedLine:
-    """A refused message. more: how many others of the same file are told with it.
+    """A rejected message's row. more: how many others from the same file it stands for.
 
-    has_leave: whether the operator may see what stood in it.
+    has_leave: whether the operator may see the message's content.
     """
 
     at: datetime
@@ -84,7 +84,7 @@ class RefusedLine:
 
     @property
     def told(self) -> list["ToldProblem"]:
-        """What is wrong, each once with all its lines."""
+        """The distinct problems, each with all its line numbers."""
         lines = dict[tuple[str, str, str, str], list[int]]()
         for one in self.problems:
             text, value = (one.text, one.value) if self.has_leave else ("", "")
@@ -95,7 +95,7 @@ class RefusedLine:
 
 @dataclass(frozen=True, slots=True)
 class NodePage:
-    """How the node is. zone: of the market, by whose clock all is told."""
+    """The data of the node's status screen. zone: the market's time zone, used for all times."""
 
     status: NodeStatus
     clients: tuple[ClientLine, ...]
@@ -104,7 +104,7 @@ class NodePage:
 
 
 def views(sources: Sources) -> tuple[View, ...]:
-    """Its paths."""
+    """Return the views of the node's status and of the rejected messages."""
     return (
         View("/node", Right.NODE, partial(_node, sources), tab="node"),
         View("/node/refused", Right.NODE, partial(_refused, sources), tab="refused"),
@@ -130,13 +130,13 @@ async def _refused(sources: Sources, call: Call, reader: Reader) -> Shown:
 
 
 def leave_of(rights: Rights) -> AbstractSet[str]:
-    """The institutions whose figures a person may see."""
+    """Return the LEIs of the institutions whose figures a user may see."""
     own = {rights.institution} if Right.INSTITUTION in rights.allowed else set()
     return rights.shown | own
 
 
 def node_page(at: datetime, store: Store, index: TradeIndex) -> NodePage:
-    """How the node is now."""
+    """Build the node's status screen."""
     del index
     zone = ZoneInfo(store.network.time_zone)
     status = status_of(store, wrong_files(store, _unreadable(store.settings)), is_brief=True)
@@ -157,7 +157,7 @@ def node_page(at: datetime, store: Store, index: TradeIndex) -> NodePage:
 
 
 def _unreadable(settings: NodeSettings) -> tuple[str, ...]:
-    """What is wrong with clients' files as they are now: `yakujo reload` would refuse them."""
+    """Return the current errors in the client files, which `yakujo reload` would reject."""
     if settings.file is None:
         return ()
     try:
@@ -167,12 +167,12 @@ def _unreadable(settings: NodeSettings) -> tuple[str, ...]:
 
 
 def _urgency(client: ClientLine) -> tuple[bool, bool, str]:
-    """Who is away or waits for something first."""
+    """Sort disconnected clients first, then those with queued deliveries."""
     return not client.is_away, client.queue is None, client.name
 
 
 def in_spans(lines: Iterable[int]) -> str:
-    """Line numbers as people write them: 2-6, 9."""
+    """Format line numbers as ranges, such as "2-6, 9"."""
     found = list[list[int]]()
     for line in sorted(set(lines)):
         if found and found[-1][-1] == line - 1:
@@ -184,7 +184,7 @@ def in_spans(lines: Iterable[int]) -> str:
 
 
 def _by_file(refused: Iterable[RefusedLine]) -> Iterator[RefusedLine]:
-    """One for each file: its messages mostly have the same fault."""
+    """Yield one row per file, since its messages mostly have the same problem."""
     for _, several in groupby(refused, key=lambda one: (one.client, one.came_as)):
         last, *others = several
         yield replace(last, more=len(others))

@@ -1,4 +1,4 @@
-"""Lists that wait for a second person: named on Today, and shown as their author has seen them."""
+"""Uploads that await approval: listed on Today, and previewed as their proposer saw them."""
 
 from dataclasses import dataclass
 from datetime import date, datetime
@@ -29,9 +29,9 @@ _ANSWERS: Final = frozenset(Told) - {Told.PROPOSED}
 
 @dataclass(frozen=True, slots=True)
 class WaitingList:
-    """name: of the file. at: by the market's clock. can_answer: nobody approves what is his or her own.
+    """An upload that awaits approval. name: its file name. at: in market time.
 
-    is_current: sending it still does what its author has seen.
+    can_answer: the user is not its proposer. is_current: it would still send what the proposer saw.
     """
 
     id: str
@@ -43,12 +43,12 @@ class WaitingList:
 
     @property
     def path(self) -> str:
-        """Where it is looked at."""
+        """The URL path of the upload's preview."""
         return f"{PATH}/{quote(self.id, safe='')}"
 
 
 def lists_that_wait(store: Store, reader: Reader, today: date) -> tuple[WaitingList, ...]:
-    """The lists of a reader's firm."""
+    """List the uploads of the user's firm that await approval."""
     return tuple(_named(store, reader, one) for one in waiting_lists(store, reader.rights.institution, today))
 
 
@@ -65,12 +65,12 @@ def _named(store: Store, reader: Reader, deed: Deed, *, is_current: bool = True)
 
 
 def views(sources: Sources) -> tuple[View, ...]:
-    """Where one is looked at."""
+    """Return the view that previews a proposed upload."""
     return (View(f"{PATH}/{{name}}", Right.APPROVE, partial(_look, sources)),)
 
 
 def routes(guard: Guard, asking: Asking | None) -> tuple[Route, ...]:
-    """Where its buttons lead."""
+    """Return the POST route that approves or rejects a proposed upload."""
     return (guard.act(f"{PATH}/{{name}}/answer", Right.APPROVE, partial(_answer, asking)),)
 
 

@@ -1,9 +1,7 @@
-"""The process that serves the page: it reads the node's store, and ends when the node does.
+"""The process that serves the page. It reads the node's store, and exits when the node does.
 
-    python -m node.page.serving
-
-takes the settings from its standard input, and again whenever an operator has them read anew. What people do
-on the page it asks of the node on its standard output, and hears what has become of it.
+Standard input brings the settings, again after each reload, and the node's responses. Users' requests go to
+the node on standard output.
 """
 
 import asyncio
@@ -49,9 +47,9 @@ log = structlog.get_logger(__name__)
 
 
 async def serve_page(settings: NodeSettings, network: Network, asking: Asking) -> None:
-    """Serve the page of a node until cancelled. A port that is taken is told and tried again.
+    """Serve a node's page until cancelled. If the port is taken, log that and retry.
 
-    asking: has the node do what people want.
+    asking: sends users' requests to the node.
     """
     assert settings.page is not None
     page = settings.page
@@ -80,7 +78,7 @@ async def _served(server: HttpServer) -> None:
 
 
 def _let_in(settings: NodeSettings) -> None:
-    """Have those sign in whom the files in people/ name: the node itself may wait long for the ledger."""
+    """Publish the roster now, because the node itself may wait long for the ledger."""
     entries, faults = roster_of(settings, network_now(settings))
     SignIns(settings.data_folder).take_over(entries)
     for fault in faults:
@@ -94,7 +92,7 @@ async def _run(asking: Asking) -> None:
     loop = asyncio.get_running_loop()
 
     def listen() -> None:
-        """Hand on what the node says; None when it has ended."""
+        """Pass on the node's messages, and None once it has stopped."""
         with suppress(EOFError):
             while True:
                 said = pickle.load(sys.stdin.buffer)  # noqa: S301 - from the node
@@ -125,7 +123,7 @@ def _write_all(pipe: int, line: bytes) -> None:
 
 
 def main() -> None:
-    """Serve what the node on the other end of the standard input says."""
+    """Serve the page with the settings that the parent node writes to standard input."""
     configure_logging()
     take_over_errors()
     lower_priority(_LESS_URGENT)  # the node's own work comes first

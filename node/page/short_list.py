@@ -1,4 +1,4 @@
-"""Which causes of a section Today shows at first: nobody finds the next thing to do among a hundred."""
+"""Shorten Today's lists of breaks, so that users can find the next thing to do."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
@@ -9,15 +9,15 @@ from itertools import chain, islice, zip_longest
 from node.overview.today import OpenCause
 
 FIRST = {"delayed": 6, "need_you": 10, "one_sided": 6, "rejected": 4, "wait": 4, "settlement": 6}
-"""How many causes a section shows at first, half of them for their money."""
-LEFT_OUT_MIN = 3  # fewer take as much room as the line that tells of them
+"""How many break groups a section shows at first. Half of them are chosen by amount."""
+LEFT_OUT_MIN = 3  # hiding fewer saves no space: the summary needs a line
 
 
 @dataclass(frozen=True, slots=True)
 class LeftOut:
-    """The causes that a section does not show. trades: of all. money: by how much they differ, by currency.
+    """A summary of the break groups that a section hides. causes, trades: their counts.
 
-    next: the key of the first.
+    money: their total difference, by currency. next: the key of the first hidden group.
     """
 
     causes: int
@@ -27,10 +27,9 @@ class LeftOut:
 
 
 def shortened(causes: Sequence[OpenCause], most: int, wanted: str) -> tuple[list[OpenCause], LeftOut | None]:
-    """The causes to show, in their order, and what is left out.
+    """Return the break groups to show, in their order, and a summary of the rest.
 
-    They are the first ones, and those of the others that differ by the most money. wanted: the key of one
-    that the reader has asked for.
+    Shown are the first ones, those with the largest amounts, and the one with the key `wanted`.
     """
     if len(causes) < most + LEFT_OUT_MIN:
         return list(causes), None
@@ -42,7 +41,7 @@ def shortened(causes: Sequence[OpenCause], most: int, wanted: str) -> tuple[list
 
 
 def _dearest(causes: Iterable[OpenCause]) -> Iterator[OpenCause]:
-    """The most money first; of several currencies in turn. Where no money differs, the order stays."""
+    """Order by amount, taking currencies in turn. Groups without an amount follow in their order."""
     every = sorted(causes, key=lambda cause: -Decimal(cause.amount or 0))
     found = defaultdict[str, list[OpenCause]](list)
     for cause in every:
@@ -53,7 +52,7 @@ def _dearest(causes: Iterable[OpenCause]) -> Iterator[OpenCause]:
 
 
 def _money(causes: Iterable[OpenCause]) -> Iterator[tuple[str, str]]:
-    """What the causes come to, in each currency."""
+    """Total the amounts by currency."""
     sums = defaultdict[str, Decimal](Decimal)
     for cause in causes:
         if cause.amount is not None and cause.currency is not None:

@@ -1,4 +1,4 @@
-"""Makes HTML of what a view holds: templates, the words of each language, and figures as written."""
+"""Render the page's HTML: templates, translated text, and formatting of numbers and dates."""
 
 import re
 from collections.abc import Mapping
@@ -30,18 +30,18 @@ HEADERS = {
 
 
 class Sayings:
-    """What the page says in one language, by name, with places to be filled in."""
+    """Looks up the page's texts in one language, and formats values for that language."""
 
     def __init__(self, language: str) -> None:
         self.language = language
         self.texts = TEXTS[language]
 
     def __call__(self, name: str, /, **values: object) -> str:
-        """One text. Numbers are written as people write them."""
+        """Return the named text with its placeholders filled by formatted values."""
         return self.texts[name].format(**{key: self.figure(value) for key, value in values.items()})
 
     def figure(self, value: object) -> object:
-        """A number with its thousands apart, a day as the language has it; anything else as it is."""
+        """Format a number with thousands separators, or a date; return anything else unchanged."""
         match value:
             case bool() | None:
                 return value
@@ -54,17 +54,17 @@ class Sayings:
         return value
 
     def money(self, amount: str, currency: str | None) -> str:
-        """An amount in a currency."""
+        """Format an amount with its currency."""
         name = f"money_{currency}" if f"money_{currency}" in self.texts else "money"
         return self.texts[name].format(amount=grouped(amount), currency=currency or "")
 
     def place(self, zone: str) -> str:
-        """What people call a time zone: by its town."""
+        """Return the city name of a time zone."""
         town = zone.rpartition("/")[2]
         return self.texts.get(f"zone_{town}", town.replace("_", " "))
 
     def lasting(self, time: timedelta) -> str:
-        """How long something has taken, in one figure."""
+        """Format a duration in its largest whole unit."""
         minutes = int(time.total_seconds()) // 60
         for name, least in (("days", 24 * 60), ("hours", 60), ("minutes", 1)):
             if minutes >= least:
@@ -72,20 +72,20 @@ class Sayings:
         return self.texts["seconds"]
 
     def day(self, day: date) -> str:
-        """A day with its weekday."""
+        """Format a date with its weekday."""
         weekday = self.texts["weekdays"].split()[day.weekday()]
         month = self.texts["months"].split()[day.month - 1]
         return self.texts["day"].format(weekday=weekday, day=day.day, month=month, year=day.year)
 
     def cell(self, value: date | str) -> str:
-        """What stands in a table: a day without its weekday, any other text as it is."""
+        """Format a table cell: a date without its weekday, and any other text unchanged."""
         text = str(value)
         return text.replace("-", self.texts["day_stroke"]) if _DAY.fullmatch(text) else text
 
 
 @cache
 def sayings(language: str) -> Sayings:
-    """Those of a language."""
+    """Return the cached translator for a language."""
     return Sayings(language)
 
 
@@ -107,15 +107,15 @@ def _environment() -> Environment:
 
 
 def read_all() -> None:
-    """Read the templates now: later, those of another release may lie there.
+    """Read all templates now, before an upgrade can replace the files.
 
-    Each template is compiled when it is first used: all of them take a second.
+    Each is compiled at its first use, because compiling all takes a second.
     """
     _environment()
 
 
 def grouped(text: str) -> str:
-    """A number as text, with its thousands apart; any other text as it is."""
+    """Add thousands separators to a numeric string; return any other text unchanged."""
     try:
         return f"{Decimal(text):,}"
     except ArithmeticError:
@@ -123,12 +123,12 @@ def grouped(text: str) -> str:
 
 
 def clock(at: datetime) -> str:
-    """A time of day."""
+    """Format a time as HH:MM."""
     return at.strftime("%H:%M")
 
 
 def told(words: Words, language: str) -> str:
-    """What something says in the reader's language."""
+    """Pick the English or the Japanese version of a text."""
     return words.ja if language == "ja" else words.en
 
 
@@ -140,7 +140,7 @@ def page(
     headers: Mapping[str, str] | None = None,
     **values: Any,
 ) -> Reply:
-    """A view as it goes out."""
+    """Render a template in a language as an HTTP response."""
     (other,) = (one for one in LANGUAGES if one != language)
     frame = {"say": sayings(language), "language": language, "other": other, **_FRAME}
     text = _environment().get_template(template).render({**frame, **values})

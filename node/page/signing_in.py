@@ -1,4 +1,4 @@
-"""Signing in to the page and out of it: by a password, a one-time address, or what a proxy says."""
+"""Sign-in to the page by password, one-time link or proxy, and sign-out."""
 
 import secrets
 from collections.abc import Mapping
@@ -27,7 +27,7 @@ log = structlog.get_logger(__name__)
 
 
 class SigningIn:
-    """Its routes. All but the last are for everybody. cost: see Door."""
+    """The handlers for sign-in, sign-out and second-factor enrolment. cost: see Door."""
 
     def __init__(self, settings: PageSettings, sign_ins: SignIns, cost: Cost = USUAL) -> None:
         self.guard = self._guard = Guard(settings, sign_ins)
@@ -37,7 +37,7 @@ class SigningIn:
         self._refused = RefusedLogons("page_sign_in_refused", "person")
 
     def routes(self) -> tuple[Route, ...]:
-        """All of them."""
+        """Return the routes. Those for signing in need no session."""
         once = f"{SIGN_IN_PATH}/{{secret}}"
         return (
             Route("GET", SIGN_IN_PATH, self._ask, is_open=True),
@@ -50,7 +50,7 @@ class SigningIn:
         )
 
     async def _ask(self, call: Call) -> Reply:
-        """The form; who comes through a proxy needs none."""
+        """Show the sign-in form, or sign in a user whom the proxy has authenticated."""
         to, proxy = own_path(call.asked.get("to", "/")), self._guard.proxy
         name = proxy.named(call.headers, call.peer) if proxy else ""
         if proxy is None or not name:
@@ -98,7 +98,7 @@ class SigningIn:
         return self._welcomed(call, name, Way.PASSWORD, cookie, to)
 
     async def _ask_once(self, call: Call) -> Reply:
-        """A form that sends itself: programs that look at addresses in mails and chats send none."""
+        """Show a self-submitting form, so that link previews do not use up the link."""
         person = self._sign_ins.addressed(call.names["secret"])
         if person is None:
             return self._form(call, "/", said="address_used", status=HTTPStatus.GONE)
@@ -119,11 +119,11 @@ class SigningIn:
 
     @property
     def _asks_codes(self) -> bool:
-        """Whether anybody needs a code: the form does not say who."""
+        """Whether any user needs a TOTP code. The form does not reveal who."""
         return any(entry.second_factor for entry in self._sign_ins.roster.entries.values())
 
     async def _ask_for_app(self, call: Call) -> Reply:
-        """Who has come by a one-time address sets up the app that shows codes."""
+        """Show the TOTP enrolment form to a user who came by a one-time link."""
         reader = self._guard.reader(call, None)
         return self._app_form(call, reader, new_secret()) if self._may_set_up(call, reader) else _TO_FIRST
 
@@ -137,7 +137,7 @@ class SigningIn:
         return _TO_FIRST
 
     def _may_set_up(self, call: Call, reader: Reader) -> bool:
-        """Whoever knows the password alone must not choose the app."""
+        """Allow enrolment only after a one-time link: the password must not be enough."""
         is_asked = self._sign_ins.roster.entries[reader.person.name].second_factor
         return is_asked and self._sign_ins.way_of(self._guard.cookie_in(call.headers)) is Way.ADDRESS
 
@@ -174,7 +174,7 @@ class SigningIn:
         return replace(shown, cookies=(self._guard.cookie_for(call.headers, ""),))
 
     def _welcomed(self, call: Call, name: str, way: Way, cookie: str, to: str) -> Reply:
-        """Signed in, with a new cookie whatever the browser had."""
+        """Complete a sign-in, always with a new session cookie."""
         log.info("page_signed_in", person=name, way=way.value, peer=self._address(call))
         self._sign_ins.end(self._guard.cookie_in(call.headers))
         cookies: tuple[str, ...] = (self._guard.cookie_for(call.headers, cookie),)
@@ -194,7 +194,7 @@ class SigningIn:
         status: int = HTTPStatus.OK,
         headers: Mapping[str, str] | None = None,
     ) -> Reply:
-        """Name and password. said: the name of a text, of what went wrong."""
+        """Render the sign-in form. said: the key of an error text."""
         return self._shown(
             call,
             "sign_in.html",
@@ -214,7 +214,7 @@ class SigningIn:
         headers: Mapping[str, str] | None = None,
         **values: object,
     ) -> Reply:
-        """A form for whoever opens it. A browser without a cookie gets one, to which the form belongs."""
+        """Render a public form. A browser without a cookie gets one, for the CSRF token."""
         cookie, cookies = self._guard.cookie_in(call.headers), tuple[str, ...]()
         if not cookie:
             cookie = secrets.token_urlsafe(32)

@@ -1,6 +1,6 @@
-"""The routes of the page: the views joined, in what all of them have in common.
+"""The page's routes: all views, inside their common layout.
 
-A view is data: see views.py. Who adds one, adds its module to `Site.views`.
+To add a view (see node.page.views), add its module to `Site.views`.
 """
 
 import asyncio
@@ -47,7 +47,7 @@ _TYPES = {".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=ut
 
 
 class Site:
-    """Serves a node's page to whoever has signed in."""
+    """Joins all views and form handlers into the routes of a node's page."""
 
     record = "page_request"
 
@@ -78,7 +78,7 @@ class Site:
         )
 
     def routes(self) -> tuple[Route, ...]:
-        """All paths."""
+        """Return all routes of the page."""
         return (
             *(Route("GET", one.path, self._served(one), seconds_max=one.seconds_max) for one in self.views),
             *self._signing_in.routes(),
@@ -96,7 +96,7 @@ class Site:
         )
 
     def refusal(self, reply: Reply, headers: Mapping[str, str]) -> Reply:
-        """See Manners: in words, as a page."""
+        """Render an error response as an HTML page. See Manners."""
         if reply.status < HTTPStatus.BAD_REQUEST:
             return reply
         told = json.loads(reply.body) if reply.body else {}
@@ -119,16 +119,16 @@ class Site:
         return answer
 
     def _first_of(self, reader: Reader) -> str:
-        """With which view a reader begins: operators and third parties have no Today."""
+        """Return a user's home path: the first tab that they may open."""
         return next((one.path for one in self.views if one.tab and one.is_open_to(reader.person)), "/")
 
     async def shown(self, view: View, call: Call, reader: Reader) -> Reply:
-        """A view as it goes out to a reader who may see it; nothing new to who has it already."""
+        """Run a view's handler for an authorised user, and render its result."""
         found = await view.handler(call, reader)
         return found if isinstance(found, Reply) else self.framed(found, call, reader, view.path)
 
     def framed(self, found: Shown, call: Call, reader: Reader, here: str = "") -> Reply:
-        """What a view shows, with what all pages have. here: the view's path."""
+        """Render a view's template in the common layout, with an ETag. here: the view's path."""
         tabs = [one for one in self.views if one.tab and one.is_open_to(reader.person)]
         frame: dict[str, Any] = {
             "reader": reader,
@@ -143,7 +143,7 @@ class Site:
         return _unless_known(reply, call.headers.get("If-None-Match", ""))
 
     async def _follow(self, call: Call, reader: Reader) -> Reply:
-        """Events that say that there may be something new."""
+        """Stream an event whenever the store may have changed."""
         del call, reader
         return Reply(200, b"", EVENT_STREAM, {"X-Accel-Buffering": "no"}, self._events())
 
@@ -168,11 +168,11 @@ _WHY: Mapping[int, str] = {
     HTTPStatus.SERVICE_UNAVAILABLE: "later",
     HTTPStatus.TOO_MANY_REQUESTS: "later",
 }
-"""What a status means to a reader, as words/ have it."""
+"""The key of the error text for each HTTP status."""
 
 
 def _unless_known(reply: Reply, known: str) -> Reply:
-    """A reply with its mark; without a body for who has the same."""
+    """Add an ETag, and answer 304 if the browser already has this body."""
     tag = f'"{hashlib.sha256(reply.body).hexdigest()[:32]}"'
     headers = {**reply.headers, "ETag": tag}
     if reply.status == HTTPStatus.OK and known == tag:
@@ -181,7 +181,7 @@ def _unless_known(reply: Reply, known: str) -> Reply:
 
 
 async def _choose(call: Call) -> Reply:
-    """Keep the reader's choice of a language, and go on where the reader was."""
+    """Store the chosen language in a cookie, and redirect back."""
     language, to = call.names["language"], call.asked.get("to", "/")
     if language not in LANGUAGES:
         return Reply(HTTPStatus.NOT_FOUND, b"", "text/plain")

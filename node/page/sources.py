@@ -1,4 +1,4 @@
-"""What views are made of: the store and the index of trades, read beside the node."""
+"""The views' access to the store and the trade index, with a shared cache of results."""
 
 import asyncio
 import sqlite3
@@ -25,10 +25,10 @@ from node.trade_index.index import TradeIndex
 FILLING_SECONDS, IDLE_SECONDS = 1.0, 60.0
 PAUSE_SECONDS, PAUSE_SECONDS_MAX = 0.5, 5.0  # what is new is to be seen within a second
 NEWS_SECONDS = 0.5
-LOOKS = 3  # the last ones, of which the quickest tells how long they take
-PAUSE_RATIO = 20  # times the processor time of a look: they take at most a twentieth of one processor
+LOOKS = 3  # the quickest of this many recent queries sets the pause
+PAUSE_RATIO = 20  # times a query's CPU time, so refreshes take at most a twentieth of a processor
 _ACTS = "SELECT COUNT(*), COALESCE(MAX(position), 0), COUNT(fault) FROM act"
-KEPT_MAX = 200  # answers, of which most are of one institution's day
+KEPT_MAX = 200  # cached results, mostly one per institution and day
 
 log = structlog.get_logger(__name__)
 
@@ -38,9 +38,9 @@ Question = Callable[[View, TradeIndex], Answer]
 
 @dataclass(slots=True)
 class _Desk:
-    """What one question at a time uses. register: of the acts that the mark is of.
+    """An index connection and the cached network state, used by one query at a time.
 
-    Keys that are announced each day are left as they were: views show none.
+    Daily key announcements do not refresh the cache, because no view shows them.
     """
 
     index: TradeIndex
@@ -48,7 +48,7 @@ class _Desk:
     register: Register | None = None
 
     def lend(self, view: View) -> None:
-        """Give a view the register, if that is still as it was; else have the view read it."""
+        """Give a view the cached network state, reloading it after new governance acts."""
         mark = view.connection.execute(_ACTS).fetchone()
         if self.register is None or mark != self.mark:
             self.register, self.mark = view.register, mark
@@ -57,14 +57,14 @@ class _Desk:
 
 @dataclass(frozen=True, slots=True)
 class _KeptAnswer:
-    """An answer that is being found, or has been. when: as of which mark and minute."""
+    """A running or finished query. when: the change counter and minute that it is valid for."""
 
     when: tuple[int, int]
     finding: "asyncio.Task[Any]"
 
 
 class Sources:
-    """Answers what views ask. clock: what time it is. time_zone: of the market, by which all is told."""
+    """Runs the views' queries on the store and the trade index. time_zone: the market's, for display."""
 
     def __init__(
         self,
@@ -83,16 +83,16 @@ class Sources:
         self._took = deque([0.0], LOOKS)
 
     def close(self) -> None:
-        """Close what it has opened, once nothing asks any more."""
+        """Close the index connections, once no query runs any more."""
         while self._desks:
             self._desks.pop().index.close()
 
     async def tell_of_filling(self) -> None:
-        """Have open pages look again while the index is being filled: the store stays the same meanwhile."""
+        """Make open pages refresh while the index is being built, which the store does not show."""
         is_whole = False
         while True:
             was_whole, mark = is_whole, self._changes.mark
-            with suppress(RefusedError):  # it was told
+            with suppress(RefusedError):  # already logged
                 is_whole = await self.ask(_is_whole)
             if not (was_whole and is_whole):
                 self._changes.tell()
@@ -103,15 +103,15 @@ class Sources:
 
     @property
     def pause_seconds(self) -> float:
-        """How long pages leave the node alone after each look: the longer, the more looks take.
+        """The pause between refreshes of open pages, which grows with the cost of queries.
 
-        One or two that take long do not count: the first one reads all, and so does one after the index of
-        trades was written.
+        One or two slow queries do not count: the first reads everything, and so does one after the trade
+        index was written.
         """
         return pause_after(min(self._took))
 
     async def ask(self, question: Question[Answer]) -> Answer:
-        """What a question finds, on a thread of its own. Raises RefusedError where it takes too long."""
+        """Run a query in a thread. Raises RefusedError on a timeout or an unreadable store."""
 
         def answer(view: View) -> Answer:
             with self._desk() as desk:
@@ -128,10 +128,10 @@ class Sources:
     async def ask_together(
         self, key: Hashable, question: Question[Answer], *, with_news: bool = False
     ) -> Answer:
-        """The same for all who ask it by one key: found once, until there may be something new.
+        """Run a query once for all callers with this key, until the store or the minute changes.
 
-        One question of a key is answered at a time, so it may keep what it has read for the next. with_news:
-        it sees itself to what is new (TradeIndex.with_news).
+        Queries with one key run one at a time, so one may cache data for the next. with_news: the query
+        applies pending index updates itself (TradeIndex.with_news).
         """
         when = (self._changes.mark, int(self.now().timestamp()) // 60)
         kept = self._kept.pop(key, None)
@@ -165,7 +165,7 @@ class Sources:
 
     @contextmanager
     def _desk(self) -> Iterator[_Desk]:
-        """One that nobody else uses in the meantime."""
+        """Borrow an index connection for exclusive use."""
         desk = None
         with suppress(IndexError):
             desk = self._desks.pop()
@@ -179,7 +179,7 @@ class Sources:
 
 
 def pause_after(took: float) -> float:
-    """How long to leave the node alone after a look that took so long of a processor."""
+    """Return the seconds to pause after a query that took this much CPU time."""
     return min(max(PAUSE_SECONDS, PAUSE_RATIO * took), PAUSE_SECONDS_MAX)
 
 

@@ -1,4 +1,4 @@
-"""Today: how many trades are open, which of them need the reader, how long there is, and what closes most."""
+"""The Today screen: a day's open trades grouped by break, who must act, and the time to the cut-off."""
 
 import json
 from collections import Counter, defaultdict
@@ -36,26 +36,26 @@ from node.page.waiting import waiting_for
 from node.trade_index.index import TradeIndex
 from node.trade_index.listing import trade_in_store
 
-ROWS = 3  # of a cause, before the reader asks for all of them
-WITH_ROWS = 5  # causes: beside the trades of dozens, nobody would find the next cause
+ROWS = 3  # shown of a break group until the user expands it
+WITH_ROWS = 5  # groups that show sample trades; more would hide the next group
 ROWS_MAX = 1_000
 DAYS_KEPT = 50
 DAYS_AHEAD = 14  # as long as no market is closed at a stretch
 ENDED_MAX = 50
-HANDS_FIRST = 10  # of the trades that somebody has in hand: the others unfold
-WHOLE = 1_000  # the bar of the day
+HANDS_FIRST = 10  # assigned trades shown at first
+WHOLE = 1_000  # width of the progress bar
 NUMBERS = (*FIGURES, "funds_quantity")
 SECTIONS = ("delayed", "need_you", "one_sided", "rejected", "wait", "settlement")
 ACCEPTED = (Kind.DIFFERS, Kind.WORD, Kind.UNAFFIRMED, Kind.FIGURES, Kind.NEARLY, Kind.ONE_SIDED)
-LEAST = 12  # of it: so that 6 of 1,241 can be seen
+LEAST = 12  # minimum width of a segment, so that 6 of 1,241 is visible
 _SATURDAY = 5
 
 
 class Asked(PrintedModel):
-    """What the address says. day: the latest that has trades, where it says none. all_of: a cause's key.
+    """The Today screen's URL parameters. day: by default the latest that has trades.
 
-    every: the section whose causes are all shown.
-    counterparty: the LEI of the only one whose causes are shown; all where it says none.
+    all_of: the key of the break group to expand. every: the section to expand. counterparty: an LEI to filter
+    by.
     """
 
     day: date | None = None
@@ -65,14 +65,14 @@ class Asked(PrintedModel):
 
 
 class AskedTrades(PrintedModel):
-    """Which trades a page wants to know of. trades: their ids, with commas between them."""
+    """The URL parameters of /ended. trades: comma-separated trade ids."""
 
     trades: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """A part of the bar of the day. begins, width: of WHOLE."""
+    """A segment of the day's progress bar. begins, width: in units of 1/WHOLE."""
 
     name: str
     count: int
@@ -82,10 +82,10 @@ class Part:
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """A cause as it stands on the page. rows: that are shown. is_whole: whether the reader asked for all.
+    """One group of breaks on the Today screen. rows: those shown. is_whole: the user expanded it.
 
-    accept: where the other side's figures are accepted; empty where the reader cannot.
-    sends: whether the reader can send its side.
+    accept: the URL for accepting the counterparty's figures; empty if the user cannot. sends: the user can
+    send their missing side.
     """
 
     cause: OpenCause
@@ -96,31 +96,31 @@ class Line:
 
     @property
     def is_alone(self) -> bool:
-        """Whether it is about one figure of one trade, which needs no table."""
+        """Whether the group is one figure of one trade, which needs no table."""
         return self.cause.count == 1 and len(self.rows) == 1
 
     @property
     def is_agreed(self) -> bool:
-        """Whether its trades need not be open: they would not settle, or something of them is delayed."""
+        """Whether the group is about settlement or a delay, so its trades may be agreed."""
         return _kind(self.cause) in ("settlement", "delayed")
 
     @property
     def is_pressed(self) -> bool:
-        """Whether accepting is the next step itself, which needs no other words."""
+        """Whether the accept button is itself the next step, so that no advice is needed."""
         return bool(self.accept) and _kind(self.cause) == Kind.DIFFERS
 
     @property
     def has_figures(self) -> bool:
-        """Whether both sides' figures can be compared."""
+        """Whether any row compares a figure of both sides."""
         return any(row.field is not None and row.field not in REFUSING for row in self.rows)
 
     @property
     def has_funds(self) -> bool:
-        """Whether single funds differ."""
+        """Whether any row is about a single fund."""
         return any(row.account for row in self.rows)
 
     def compared(self, row: OpenRow, say: Sayings) -> tuple[Pieces, Pieces]:
-        """Both figures of a row, with marks where they differ; no pieces for what a side has not."""
+        """Format a row's two values with the differences highlighted; a missing one is empty."""
         both, field = (row.yours or "", row.theirs or ""), (row.field or "").removeprefix("total_")
         if field in NUMBERS:
             return marked(*map(grouped, both))
@@ -130,18 +130,18 @@ class Line:
 
     @property
     def count(self) -> int:
-        """Of all rows that there are."""
+        """The total number of rows, shown or not."""
         return len(self.cause.rows) + self.cause.more
 
     @property
     def left_out(self) -> int:
-        """Rows that are not shown though the reader has asked for all."""
+        """The number of rows that stay hidden although the user expanded the group."""
         return self.count - len(self.rows) if self.is_whole else 0
 
 
 @dataclass(frozen=True, slots=True)
 class Side:
-    """A counterparty, and with how many trades it stands on Today."""
+    """A counterparty in Today's filter, with its number of listed trades."""
 
     lei: str
     name: str
@@ -150,7 +150,7 @@ class Side:
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """Causes under one heading. left_out: those that it does not show. is_whole: the reader asked for all."""
+    """The break groups under one heading. left_out: the hidden ones. is_whole: the user expanded it."""
 
     name: str
     lines: tuple[Line, ...]
@@ -159,7 +159,7 @@ class Section:
 
 
 def views(sources: Sources) -> tuple[View, ...]:
-    """Its path."""
+    """Return the views of Today and of /ended, which reports the trades that have closed."""
 
     @lru_cache(DAYS_KEPT)
     def kept(institution: str, day: date | None) -> KeptFacts:
@@ -212,7 +212,7 @@ async def _today(
 
 
 def _causes_shown(found: Today, asked: Asked, *, may_act: bool) -> dict[str, object]:
-    """What the template shows of the causes, as the address asks for them."""
+    """Return the template values for the break groups, filtered by the URL parameters."""
     return {
         "asked": asked,
         "link": partial(_link, asked),
@@ -224,7 +224,7 @@ def _causes_shown(found: Today, asked: Asked, *, may_act: bool) -> dict[str, obj
 
 
 async def _ended(sources: Sources, call: Call, reader: Reader) -> Reply:
-    """How trades have ended that were open on a page, by their ids; those still open are left out."""
+    """Report which of the given trades are now agreed or cancelled."""
     asked, institution = asked_in(call, AskedTrades).trades.split(","), reader.rights.institution
 
     def question(store: Store, index: TradeIndex) -> dict[str, TradeStatus]:
@@ -249,13 +249,13 @@ _ENDED = {
 
 
 def emphasised(found: Today, language: str) -> tuple[str, str, str]:
-    """The headline in three: what needs the reader stands in the middle, if anything does."""
+    """Split the headline in three, with the part on what needs the user in the middle."""
     needs_you = render(language, "headline_needs_you", count=found.needs_you)
     return told(found.headline, language).partition(needs_you)
 
 
 def _link(asked: Asked, **others: str) -> str:
-    """The address of what is shown. others: what it is to say instead, such as all_of."""
+    """Build the screen's URL, with some parameters replaced."""
     told = {
         "day": asked.day,
         "counterparty": asked.counterparty,
@@ -266,7 +266,7 @@ def _link(asked: Asked, **others: str) -> str:
 
 
 def sides_of(found: Today) -> tuple[Side, ...]:
-    """The counterparties of a day's causes, with the most trades first."""
+    """List the counterparties of a day's breaks, those with the most trades first."""
     counts, names = Counter[str](), dict[str, str]()
     for cause in (*found.causes, *found.settlement):
         counts[cause.counterparty_lei] += cause.count
@@ -277,9 +277,9 @@ def sides_of(found: Today) -> tuple[Side, ...]:
 def sections_of(
     found: Today, all_of: str, *, may_act: bool = False, counterparty: str = "", every: str = ""
 ) -> tuple[Section, ...]:
-    """The causes by who must act: each open trade stands in one section. all_of: which has all its rows.
+    """Sort a day's break groups into sections by who must act; each open trade is in one section.
 
-    counterparty: the LEI of the only one whose causes are asked for. every: the section to show whole.
+    all_of: the key of the group to expand. counterparty: an LEI to filter by. every: the section to expand.
     """
     named = defaultdict[str, list[OpenCause]](list)
     for cause in _with(counterparty, found.causes):
@@ -310,12 +310,12 @@ def sections_of(
 def _line(
     cause: OpenCause, section: str, day: date, *, is_whole: bool, may_act: bool, has_rows: bool
 ) -> Line:
-    """A cause on the page. has_rows: whether it is one of the first, of which some trades are shown."""
+    """Build a group's line. has_rows: it is one of the first groups, which show sample trades."""
     if section in ("settlement", "rejected", "delayed"):
         rows = cause.rows if is_whole or len(cause.rows) == ROWS + 1 else cause.rows[:ROWS]
         return Line(cause, rows, is_whole)
     count = len(cause.rows) + cause.more
-    shown = ROWS if (has_rows and section != "wait") or count == 1 else 0  # what waits is not looked through
+    shown = ROWS if (has_rows and section != "wait") or count == 1 else 0  # no samples for waiting trades
     if is_whole or 0 < count - shown <= int(shown > 0):  # "1 more" would take as much room as the row
         shown = count
     accept = _accepting(cause, day) if may_act and section != "wait" else ""
@@ -327,7 +327,7 @@ def _with(counterparty: str, causes: Iterable[OpenCause]) -> Iterator[OpenCause]
 
 
 def _accepting(cause: OpenCause, day: date) -> str:
-    """Where the other side's figures are accepted: of a single trade that both have on its own page."""
+    """Return the URL for accepting: the bulk screen, or a single trade's own screen."""
     if cause.count > 1 or _kind(cause) == Kind.NEARLY:
         return accept_view.link(cause.key, day) if _kind(cause) in ACCEPTED else ""
     return f"/trades/{quote(cause.rows[0].trade, safe='')}" if _kind(cause) == Kind.DIFFERS else ""
@@ -338,7 +338,7 @@ def _kind(cause: OpenCause) -> str:
 
 
 def parts_of(found: Today) -> Iterator[Part]:
-    """The bar of the day: each part as wide as its share, and none too narrow to be seen."""
+    """Yield the progress bar's segments, proportional to their counts but never too narrow to see."""
     counts = {
         "agreed": found.agreed,
         "need_you": found.needs_you - found.one_sided,
@@ -356,7 +356,7 @@ def parts_of(found: Today) -> Iterator[Part]:
 
 
 def _beside(store: Store, index: TradeIndex, shown: Today) -> tuple[date, date]:
-    """The trade dates before and after a day: over a holiday nobody looks at a day without trades."""
+    """Return the previous and the next trade date, skipping days without trades."""
     institution, day = shown.institution_lei, shown.day
     now = shown.at.astimezone(ZoneInfo(store.network.time_zone)).date()
     before = index.latest_day(institution, day - timedelta(days=1))
@@ -366,7 +366,7 @@ def _beside(store: Store, index: TradeIndex, shown: Today) -> tuple[date, date]:
 
 
 def _next_weekday(day: date, step: int) -> date:
-    """The next day on which people trade, as far as the week says so."""
+    """Return the next or previous day that is not on a weekend."""
     found = day + timedelta(days=step)
     while found.weekday() >= _SATURDAY:
         found += timedelta(days=step)

@@ -1,4 +1,4 @@
-"""Trades in lists: what the page and its exports show of each, as far as a reader may see it."""
+"""Trade rows for the page's lists and exports, limited to what the user may see."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -23,7 +23,7 @@ _AT_ONCE = 2.0  # seconds
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """A trade. ours, theirs: the references of both sides' messages. state: its name in `words/`."""
+    """A trade's row. ours, theirs: each side's message references. state: the key of its status text."""
 
     id: str
     trade_date: date
@@ -47,26 +47,26 @@ class Line:
 
     @property
     def name(self) -> str:
-        """By what people know it."""
+        """The trade's display name: its first reference, or else its id."""
         return next(iter((*self.ours, *self.theirs)), self.id)
 
 
 @dataclass(frozen=True, slots=True)
 class Lines:
-    """A page of trades, the latest first. next: the `before` of the next page; None on the last."""
+    """One page of trade rows, newest first. next: the `before` of the next page; None on the last."""
 
     lines: tuple[Line, ...]
     next: int | None
 
 
 async def until_whole(sources: Sources) -> None:
-    """Wait until the index has all trades: what is kept in a file must not lack any."""
+    """Wait until the index has all trades, so that an export misses none."""
     while not await sources.ask(lambda store, index: index.catch_up(store, _AT_ONCE).is_whole):
         pass
 
 
 def lines(rights: Rights, asked: Search, store: Store, index: TradeIndex) -> Lines:
-    """The trades that are as asked for. Raises SearchRefusedError."""
+    """Return one page of the user's trades that match a search. Raises SearchRefusedError."""
     securities = {
         code: one.name for one in store.register.now.securities for code in (one.isin, one.japan_code) if code
     }
@@ -94,7 +94,7 @@ def lines(rights: Rights, asked: Search, store: Store, index: TradeIndex) -> Lin
 
 
 def _heard(store: Store, rights: Rights, asked: Search, securities: Mapping[str, str]) -> Lines:
-    """What a third party hears of, which the index does not know: by day and status alone."""
+    """Search a third party's trades, by date and status only: the index does not know its view."""
     days, limit = asked.traded, min(asked.limit, TRADES_MAX)
     day = days.first if days is not None and days.first == days.last else None
     found = page_of_trades(store, rights, TradesAsked(trade_date=day, before=asked.before, limit=limit))

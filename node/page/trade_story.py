@@ -1,7 +1,6 @@
-"""What happened to a trade, in order: what both sides have said, and what came of it.
+"""A trade's timeline: both sides' messages, rejections and released results, in order.
 
-Of the reader's own messages it has the bytes too, as text; of the other side's only that they came. Results
-are those that were released.
+The original text is shown only for the user's own side's messages.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -28,7 +27,7 @@ RAW_MAX = 20  # messages of which the bytes are shown
 
 @dataclass(frozen=True, slots=True)
 class Raw:
-    """One of the reader's own messages as it came. file: its name, if it was one. whole: all of it."""
+    """An own message as it arrived. file: its file name, if any. whole: the text is not truncated."""
 
     file: str
     client: str
@@ -38,10 +37,10 @@ class Raw:
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """Something that happened. at: by the market's clock. position: on the ledger, where it stands there.
+    """One event in a trade's timeline. at: in market time. position: on the ledger, if it is there.
 
-    kinds: of messages, and who has sent them: empty where that is the reader. count: of messages alike.
-    status, matched, funds: of a result. refused: why the reader's message was.
+    kinds, who: the messages' kinds and sender; `who` is empty for the user's side. count: of merged messages.
+    status, matched, funds: of a result. refused: why an own message was rejected.
     """
 
     at: datetime
@@ -58,7 +57,7 @@ class Event:
 
 
 def story(view: View, rights: Rights, trade: str, references: Sequence[str]) -> tuple[Event, ...]:
-    """All that happened, the last first. references: of the reader's messages that are in force."""
+    """Build a trade's timeline, newest first. references: of the user's side's messages in force."""
     own = [
         client.name
         for client in view.settings.clients
@@ -77,7 +76,7 @@ def story(view: View, rights: Rights, trade: str, references: Sequence[str]) -> 
 
 
 def _one_after_the_other(events: Iterable[Event]) -> Iterator[Event]:
-    """With the ledger's order, where the clocks of two service providers differ a little."""
+    """Adjust times to the ledger's order, since the clocks of two SPs can differ a little."""
     placed, latest = list[Event](), None
     for event in events:
         if event.position is None:
@@ -98,7 +97,7 @@ def _likeness(event: Event) -> tuple[object, ...]:
 
 
 def _joined(alike: list[Event]) -> Event:
-    """Messages of one kind that came one after the other."""
+    """Merge consecutive events of one kind."""
     raws = {(raw.client, raw.file, raw.text): raw for event in alike for raw in event.raw}
     names = dict.fromkeys(name for event in alike for name in event.references)
     return replace(
@@ -107,7 +106,7 @@ def _joined(alike: list[Event]) -> Event:
 
 
 def _said(view: View, said: Said, rights: Rights, own: Sequence[str]) -> Iterator[Event]:
-    """One submission, where it is on the ledger and counts."""
+    """Yield the event of one submission, if it is on the ledger."""
     if said.place is None or said.canonical is None:
         return
     at, position = said_at(view.connection, said.place.position), said.place.position
@@ -141,7 +140,7 @@ def _file(origin: str) -> str:
 
 
 def _results(view: View, trade: str) -> Iterator[Event]:
-    """How the trade stood, each time that this became another."""
+    """Yield an event for each change of the trade's status."""
     told = [
         result for result in outcome_table.released_results(view.connection, trade) if not result.requests
     ]
@@ -156,6 +155,6 @@ def _results(view: View, trade: str) -> Iterator[Event]:
 
 
 def _refused(view: View, references: Iterable[str], own: Sequence[str]) -> Iterator[Event]:
-    """What the reader has sent in vain under a name that it has used for this trade."""
+    """Yield the user's side's rejected messages that used one of the trade's references."""
     for at, reference, text in refusals_with(view.connection, references, own):
         yield Event(moment(at), references=(reference,), refused=text)

@@ -1,4 +1,4 @@
-"""One trade: why it is open and who acts, both sides' figures, what was probably meant, and what happened."""
+"""The screen of one trade: why it is open, who must act, both sides' figures, near matches and history."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -36,7 +36,7 @@ CANDIDATES_MAX = 5
 
 @dataclass(frozen=True, slots=True)
 class Beside:
-    """A trade of the other side that may be the same one, field by field. references: of its messages."""
+    """A counterparty's trade that may be the same one, compared field by field, with its references."""
 
     trade: str
     references: tuple[str, ...]
@@ -45,13 +45,12 @@ class Beside:
 
 @dataclass(frozen=True, slots=True)
 class TradePage:
-    """What the template shows.
+    """The data of one trade's screen.
 
-    why: None for a third party, who hears how a trade stands and has no part in it. sides: the names over
-    the two columns of figures; the first is empty where that is the reader. said: which of the two have
-    stated anything. withheld: whether figures of the other side wait for the reader's own.
-    beside: the trade that was probably meant or, where is_meant is not so, those that fit equally well.
-    corrects: own earlier messages that the reader has probably sent this one for.
+    why: None for a third party. sides: the two column headings; the first is empty for the user's own side.
+    said: which sides have submitted. withheld: the counterparty's figures wait for the user's own. beside:
+    the near match if is_meant, else the equally good candidates. corrects: own earlier messages that this one
+    was probably meant to replace.
     """
 
     trade: ListedTrade
@@ -72,23 +71,23 @@ class TradePage:
 
     @property
     def folded(self) -> tuple[Sheet, ...]:
-        """The funds with one figure for each thing: both sides agree on them, or one has said nothing."""
+        """The funds shown with one value per figure: agreed, or stated by one side only."""
         return tuple(one for one in self.sheets if one.matched or (not all(self.said) and one.account))
 
     @property
     def columns(self) -> tuple[Row, ...]:
-        """A row of each figure that these funds have: for the heads of their table."""
+        """One row for each figure of the folded funds, for their table's header."""
         rows = {row.field: row for sheet in self.folded for row in sheet.rows}
         return tuple(sorted(rows.values(), key=lambda row: place_of(row.field)))
 
     @property
     def open(self) -> tuple[Sheet, ...]:
-        """The others."""
+        """The comparisons that are shown in full, with both sides' values."""
         return tuple(sheet for sheet in self.sheets if sheet not in self.folded)
 
     @property
     def button(self) -> str:
-        """What the reader presses to correct its figures, as the next step says; empty where it cannot."""
+        """The name of the button that resolves the break; empty if the user has none."""
         why, acts = self.why, self.acts
         if why is None or why.acts is Acts.THEY or not (why.cause or "").startswith(f"{Kind.DIFFERS}-"):
             return ""
@@ -96,7 +95,7 @@ class TradePage:
 
 
 def views(sources: Sources) -> tuple[View, ...]:
-    """Its path."""
+    """Return the view of a trade's screen."""
     return (View("/trades/{name}", Right.TRADES, partial(_trade, sources)),)
 
 
@@ -126,7 +125,7 @@ async def _trade(sources: Sources, call: Call, reader: Reader) -> Shown:
 
 
 def page_shown(page: TradePage, **told: object) -> Shown:
-    """The page of a trade. told: what has become of what the reader has sent from it."""
+    """Pair a trade's screen with its template. told: further values, such as an action's status."""
     return Shown(
         "trade.html",
         {"page": page, "acted": "", "noted": "", "answered": "", "waiting": (), "down": None, **told},
@@ -134,7 +133,7 @@ def page_shown(page: TradePage, **told: object) -> Shown:
 
 
 def trade_page(store: Store, rights: Rights, name: str, at: datetime) -> TradePage | None:
-    """The latest trade that a reference or an id names; None where the reader may see none such."""
+    """Build the screen of the latest trade with this reference or id; None if the user may see none."""
     shown = trade_shown(store, rights, name)
     if shown is None:
         return None
@@ -164,12 +163,11 @@ def trade_page(store: Store, rights: Rights, name: str, at: datetime) -> TradePa
 
 
 def _earlier(store: Store, trade: str) -> tuple[str, ...]:
-    """Own messages that the reader may have sent this one for: those still open, else those agreed."""
+    """Return own messages that this trade may be meant to correct: open ones, else agreed ones."""
     return corrected_by(store, trade) or agreed_with(store, trade)
 
 
 def _title(store: Store, trade: ListedTrade, at: datetime) -> Words:
-    """What was traded."""
     code = trade.japan_code or trade.isin or ""
     known = (one for one in store.register.now.securities if code in (one.japan_code, one.isin))
     named = next((f"{one.japan_code or one.isin} {one.name}".rstrip() for one in known), code)
@@ -190,7 +188,7 @@ def _title(store: Store, trade: ListedTrade, at: datetime) -> Words:
 
 
 def _beside(store: Store, rights: Rights, shown: TradeShown, reader: Role) -> Iterator[Beside]:
-    """The trades that may be the other half of one that stands alone."""
+    """Yield the trades that may be the missing side of an unmatched trade."""
     partner = shown.partner
     for name in (partner.trade,) if partner is not None else shown.candidates[:CANDIDATES_MAX]:
         other = trade_shown(store, rights, name)
@@ -205,7 +203,7 @@ def _beside(store: Store, rights: Rights, shown: TradeShown, reader: Role) -> It
 def _compared(
     yours: ListedTrade, theirs: ListedTrade, apart: Sequence[Difference], reader: Role
 ) -> Iterator[Row]:
-    """What both say of the trade itself; in front, where they part."""
+    """Compare two trades' terms, the differing fields first."""
     for each in apart:
         values = (each.broker, each.investor) if reader is Role.BROKER else (each.investor, each.broker)
         yield row_of(each.field, *values, {}, differs=True)

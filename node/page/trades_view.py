@@ -1,4 +1,4 @@
-"""Trades of any day: one line as people type it, and conditions beside it; the address keeps both."""
+"""The trade search screen: a free-text query and filters, both kept in the URL."""
 
 import unicodedata
 from collections.abc import AsyncIterator, Callable, Mapping
@@ -42,19 +42,19 @@ FIELDS = ("words", *_CONDITIONS, "before")
 
 
 Kept = Callable[[str], KeptFacts]
-"""What is known of an institution's open trades."""
+"""Returns the cache for an institution's open trades."""
 
 
 class UnclearError(Exception):
-    """A condition is not what it should be. The text is the field's name."""
+    """A search filter has an invalid value. The message is the field's name."""
 
 
 @dataclass(frozen=True, slots=True)
 class TradesPage:
-    """What the template shows. meant: how the search was understood. wrong: the name of what is to be said.
+    """The search screen's data. meant: the parsed search. wrong: the key of an error text.
 
-    complete_from: the first day of which all trades are in the index; None where that is all of them.
-    unknown: words that no trade has, where nothing was found.
+    complete_from: the first day that is fully indexed; None if all are. unknown: if nothing was found, the
+    words that no trade has.
     """
 
     found: Lines
@@ -65,7 +65,7 @@ class TradesPage:
 
 
 def views(sources: Sources) -> tuple[View, ...]:
-    """Its paths."""
+    """Return the views of the trade search and its CSV export."""
 
     @lru_cache(INSTITUTIONS_KEPT)
     def kept(institution: str) -> KeptFacts:
@@ -80,7 +80,7 @@ def views(sources: Sources) -> tuple[View, ...]:
 
 async def _trades(sources: Sources, kept: Kept, call: Call, reader: Reader) -> Shown | Reply:
     asked = {name: value for name, value in call.asked.items() if name in FIELDS and value.strip()}
-    if asked != call.asked:  # as a form sends it: an address to be sent on has only what counts
+    if asked != call.asked:  # drop empty fields, so that the URL is fit to share
         return Reply(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
     found = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
     values = {
@@ -97,7 +97,7 @@ async def _trades(sources: Sources, kept: Kept, call: Call, reader: Reader) -> S
 
 
 def open_trades(fund: str, counterparty: str, settles: date) -> str:
-    """The address of a fund's open trades that settle on a day."""
+    """Return the search URL for a fund's open trades that settle on a day."""
     asked = {"fund": fund, "counterparty": counterparty, "settles": settles.isoformat(), "state": "open"}
     return _address(PATH, {name: value for name, value in asked.items() if value})
 
@@ -129,7 +129,7 @@ def _page(
 
 
 def search_of(asked: Mapping[str, str], today: date) -> Search:
-    """What an address asks for. Raises SearchRefusedError, UnclearError."""
+    """Parse URL parameters into a search. Raises SearchRefusedError, UnclearError."""
     said = typed(asked.get("words", ""), today)
     first, last = (_day(asked, name) for name in _DAYS)
     days = [one for one in (said.traded, _range(first, last)) if one is not None]
@@ -180,7 +180,7 @@ def _amount(asked: Mapping[str, str], name: str) -> Decimal | None:
 
 
 def _plain(text: str) -> str:
-    """A text with letters and digits in full width as plain ones."""
+    """Convert full-width letters and digits to ASCII."""
     return unicodedata.normalize("NFKC", text)
 
 

@@ -44,7 +44,7 @@ _ORDER: Final = tuple(Outcome)
 
 
 class ShownTrade(NamedTuple):
-    """A trade with its warnings. rejection: why the node rejected it when it was last sent."""
+    """An uploaded trade with its warnings. rejection: why the node rejected it when last sent."""
 
     trade: PreviewedTrade
     warnings: tuple[Finding, ...] = ()

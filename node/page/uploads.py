@@ -1,4 +1,4 @@
-"""What a form of the page holds, with a file that was dropped into it (RFC 7578)."""
+"""Parse multipart/form-data requests (RFC 7578) into form fields and an uploaded file."""
 
 from collections.abc import Iterator, Mapping
 from email.message import Message
@@ -14,7 +14,7 @@ HEADER_BYTES_MAX = 2_048  # of one field: the time to parse headers grows faster
 
 
 class FormField(NamedTuple):
-    """file: its name; None for a plain field."""
+    """One part of a multipart form. file: the file name; None for a plain field."""
 
     name: str
     file: str | None
@@ -22,12 +22,12 @@ class FormField(NamedTuple):
 
 
 def fields_in(call: Call) -> Mapping[str, str]:
-    """The plain fields. Raises ValueError where they are no text."""
+    """Return a multipart form's plain fields. Raises ValueError if they are not UTF-8."""
     return {part.name: part.content.decode() for part in _parts(call) if part.file is None}
 
 
 def file_in(call: Call) -> FormField | None:
-    """The first file, if anything was dropped."""
+    """Return the first non-empty file of a multipart form, if any."""
     return next((part for part in _parts(call) if part.file and part.content), None)
 
 

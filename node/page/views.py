@@ -1,12 +1,9 @@
-"""A view of the page, as data: site.py joins them, and one test walks all of them.
+"""The types that declare a view of the page. node.page.site joins the views, and one test walks all.
 
-A view's module gives them, from what it takes to answer:
+Each view module declares its views like this:
 
     def views(sources: Sources) -> tuple[View, ...]:
         return (View("/cash", Right.CASH, partial(_cash, sources), tab="cash"),)
-
-    async def _cash(sources: Sources, call: Call, reader: Reader) -> Shown:
-        return Shown("cash.html", {"lines": await sources.ask(...)})
 """
 
 from collections.abc import Awaitable, Callable, Mapping
@@ -21,7 +18,7 @@ from node.people.person import Person
 
 @dataclass(frozen=True, slots=True)
 class Reader:
-    """Who asks. language: of the page. token: what each of its forms must hold, in a field of this name."""
+    """The user behind a page request, with the page's language and the CSRF token for its forms."""
 
     person: Person
     language: str
@@ -29,18 +26,18 @@ class Reader:
 
     @property
     def name(self) -> str:
-        """As colleagues know the person."""
+        """The user's full name."""
         return self.person.full_name
 
     @property
     def rights(self) -> Rights:
-        """What the person may read and do."""
+        """The user's rights."""
         return self.person.rights
 
 
 @dataclass(frozen=True, slots=True)
 class Shown:
-    """What a view shows: a template, and what is filled in. The site adds what all views have in common."""
+    """A view's result: a template and its values. The site adds the common layout."""
 
     template: str
     values: Mapping[str, Any] = field(default_factory=dict)
@@ -49,10 +46,9 @@ class Shown:
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """One path, and what answers it.
+    """A GET path of the page and its handler. right: needed to open it; None for any signed-in user.
 
-    right: what the reader must have; None for everybody who has signed in. tab: under which name of `words/`
-    it stands at the top of each page; empty where it does not. seconds_max: how long the handler may take.
+    tab: the text key of its navigation tab; empty for none. seconds_max: the handler's time limit.
     """
 
     path: str
@@ -62,5 +58,5 @@ class View:
     seconds_max: float = 30.0
 
     def is_open_to(self, person: Person) -> bool:
-        """Whether a person may see it."""
+        """Return whether a user may open the view."""
         return self.right is None or person.may(self.right)

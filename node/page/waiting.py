@@ -1,4 +1,4 @@
-"""What waits for a second person, on Today: what the reader can approve, and what colleagues can."""
+"""The Today screen's list of proposals that await approval by the user or by a colleague."""
 
 from dataclasses import dataclass
 
@@ -13,9 +13,9 @@ from node.page.views import Reader
 
 @dataclass(frozen=True, slots=True)
 class Waiting:
-    """acts, lists: that the reader can approve. changes: how many of settlement details.
+    """Proposals that await approval. acts, lists, changes: actions, uploads, SSI count for this user.
 
-    others, other_lists: those that a colleague has to approve. lapses: the reader's that were not sent.
+    others, other_lists: those that a colleague must approve. lapses: the user's that were never sent.
     """
 
     acts: tuple[ProposalShown, ...] = ()
@@ -27,7 +27,7 @@ class Waiting:
 
 
 async def waiting_for(sources: Sources, reader: Reader) -> Waiting:
-    """What Today tells a reader. Where nobody has to approve anything, the store is not asked."""
+    """Load a user's pending approvals. The store is not read if approvals do not concern the user."""
     page, institution = sources.settings.page, reader.rights.institution
     rules = page.approvals if page is not None else ()
     may_approve = reader.person.may(Right.APPROVE)

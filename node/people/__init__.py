@@ -1,1 +1,1 @@
-"""People who sign in to the page, and what each may read and do."""
+"""Users of the web page: their settings, sign-in and permissions."""

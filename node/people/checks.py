@@ -1,4 +1,4 @@
-"""What keeps the page from being served, or somebody from opening it."""
+"""Configuration checks for the web page and its users."""
 
 from collections.abc import Collection, Iterator
 
@@ -10,7 +10,7 @@ from node.setup.page_settings import PageSettings
 
 
 def page_faults(page: PageSettings) -> Iterator[str]:
-    """Certificates and secrets that cannot be used."""
+    """Yield a message for each certificate or proxy secret of the page that cannot be used."""
     try:
         Listening(page.host, page.port, page.certificate_file, page.key_file).tls()
     except ValueError as error:
@@ -23,7 +23,7 @@ def page_faults(page: PageSettings) -> Iterator[str]:
 
 
 def blind(entries: Entries, served: Collection[str]) -> Iterator[str]:
-    """People whose page stays empty. served: LEIs of the institutions for which this SP acts."""
+    """Yield a warning for each user whose institution is not among the LEIs that this SP serves."""
     for name, entry in entries.items():
         lei = entry.person.rights.institution
         if lei and lei not in served:

@@ -1,10 +1,6 @@
-"""The second factor of who signs in by password: six digits that an app shows for half a minute (RFC 6238).
+"""The second factor for password sign-in: six-digit TOTP codes (RFC 6238), each valid once.
 
-    codes = Codes(data_folder)
-    codes.keep(tanaka, new_secret(), "123456")      the person has set up an app, and shows a code of it
-    codes.is_right("tanaka", "654321")              from then on; each code counts once
-
-Each person's secret is a small file in data/sign-ins/codes. Who deletes it has the person set up an app anew.
+Each user's secret is a small file in data/sign-ins/codes. Deleting it makes the user enrol again.
 """
 
 import base64
@@ -27,9 +23,9 @@ _BYTES = 20
 
 
 class _KeptCode(BaseModel):
-    """What is kept of a person's app. used: the half minute of the last code that counted.
+    """A user's TOTP secret. used: the time step of the last accepted code.
 
-    employer: for whom the person worked when setting it up; None in files of earlier releases.
+    employer: the user's firm at enrolment; None in files of earlier releases.
     """
 
     model_config = ConfigDict(frozen=True)
@@ -40,39 +36,39 @@ class _KeptCode(BaseModel):
 
 
 def new_secret() -> str:
-    """A secret as people type it into an app."""
+    """Generate a random TOTP secret in base32."""
     return base64.b32encode(secrets.token_bytes(_BYTES)).decode()
 
 
 def address_of(secret: str, name: str, issuer: str) -> str:
-    """What opens an app on the same device with everything filled in."""
+    """Build the otpauth:// URI that sets up an authenticator app."""
     return _app(secret).get_provisioning_uri(name, issuer)
 
 
 def picture_of(address: str) -> str:
-    """The address as a QR code, for an app on another device: SVG to stand in a page."""
+    """Render a provisioning URI as a QR code in inline SVG."""
     import segno  # noqa: PLC0415 - few people ever open the form that has it
 
     return segno.make_qr(address).svg_inline(light="#fff", omitsize=True, svgclass=None, lineclass=None)
 
 
 class Codes:
-    """The apps of a node's people. clock: seconds since 1970."""
+    """The TOTP secrets of a node's users. clock: seconds since 1970."""
 
     def __init__(self, data_folder: Path, clock: Callable[[], float] = time.time) -> None:
         self._folder = data_folder / SIGN_INS / "codes"
         self._clock = clock
 
     def has(self, name: str) -> bool:
-        """Whether a person has set up an app."""
+        """Return whether a user has enrolled an authenticator app."""
         return self._read(name) is not None
 
     def keep(self, person: Person, secret: str, code: str) -> bool:
-        """Set up an app that shows this code; False where it is another one, and nothing has changed."""
+        """Store a user's secret if the code fits it; otherwise change nothing and return False."""
         return self._take(person.name, _KeptCode(secret=secret, employer=_employer(person)), code)
 
     def is_right(self, name: str, code: str) -> bool:
-        """Whether a person's app shows this code now. It counts once."""
+        """Check a user's current TOTP code. Each code is accepted only once."""
         kept = self._read(name)
         return kept is not None and self._take(name, kept, code)
 
@@ -93,7 +89,7 @@ class Codes:
     def _take(self, name: str, kept: _KeptCode, code: str) -> bool:
         try:
             app = _app(kept.secret)
-        except ValueError:  # it came back by a form
+        except ValueError:  # the secret came from a form, and may be malformed
             return False
         now, typed = int(self._clock()) // SECONDS, "".join(code.split()).encode()
         for at in (now - 1, now, now + 1):  # clocks differ, and people type slowly
@@ -115,7 +111,7 @@ class Codes:
 
 
 def _employer(person: Person) -> str:
-    """Identify a person's firm: the institution and, for a third party's staff, the client."""
+    """Identify a user's firm: the institution and, for a third party's staff, the client."""
     rights = person.rights
     return f"{rights.institution}/{rights.client if rights.hears is not None else ''}"
 

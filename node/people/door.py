@@ -1,8 +1,8 @@
-"""Signing in by password: how often that may be tried, and by whom, such that strangers lock nobody out.
+"""Password sign-in with rate limits that do not let strangers lock a user out.
 
-A browser in which somebody has signed in before is known: it has tries of its own for that person. All others
-have so many by address, and so many for each person. Strangers can use up those of a person; the person then
-signs in from a known browser, or by a one-time address.
+A browser in which a user has signed in before has its own allowance of attempts. Other browsers are limited
+by IP address and by user name. If strangers use up a user's allowance, the user can still sign in from a
+known browser or by a one-time link.
 """
 
 import asyncio
@@ -24,7 +24,7 @@ BUSY_SECONDS = 5.0
 
 
 class ClosedError(Exception):
-    """Nobody has looked at the password: there were too many tries. seconds: after which to try again."""
+    """Too many sign-in attempts: the password was not checked. seconds: when to retry."""
 
     def __init__(self, seconds: float) -> None:
         super().__init__()
@@ -32,7 +32,7 @@ class ClosedError(Exception):
 
 
 class NoAppError(Exception):
-    """The password is right, and the person has yet to set up the app that shows codes."""
+    """The password is correct, but the user has not yet set up an authenticator app."""
 
 
 class _Lane:
@@ -53,7 +53,7 @@ class _Lane:
 
 
 class Door:
-    """Lets people in. clock: seconds that never go back. cost: of the hash that stands for nobody's."""
+    """Rate-limited password sign-in. clock: monotonic. cost: of the dummy hash for unknown users."""
 
     def __init__(
         self,
@@ -73,10 +73,10 @@ class Door:
     async def by_password(
         self, name: str, password: str, peer: str, browser: str, code: str = ""
     ) -> str | None:
-        """The cookie of a new sign-in; None where name, password or code is wrong.
+        """Sign a user in and return the session cookie; None for a wrong name, password or code.
 
-        peer: the address. browser: the cookie that SignIns.note_browser has made, if any. code: from the
-        person's app. Raises ClosedError, NoAppError.
+        peer: the IP address. browser: the cookie from SignIns.note_browser, if any. code: the TOTP code.
+        Raises ClosedError, NoAppError.
         """
         is_known = self._sign_ins.knows(browser, name)
         counts = (
@@ -103,7 +103,7 @@ class Door:
         return self._sign_ins.begin(name, Way.PASSWORD)
 
     def _is_right(self, password: str, kept: str | None) -> bool:
-        """As slow for who is not there, or has no password: nobody learns who has one."""
+        """Verify a password, as slowly for an unknown user, so that timing reveals no names."""
         if kept is None:
             hash_of(password, self._cost)
             return False

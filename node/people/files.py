@@ -1,7 +1,4 @@
-"""People's files: `people/NAME.toml` beside `clients/`, one for each person who opens the page.
-
-people_of(settings)        what they say
-"""
+"""User settings: one file `people/NAME.toml`, beside `clients/`, for each user of the page."""
 
 import re
 from pathlib import Path
@@ -51,9 +48,9 @@ class PersonSettings(Settings):
 
 
 def people_of(settings: NodeSettings) -> tuple[dict[str, PersonSettings], list[str]]:
-    """All people by name, as of when the settings were read, without those whose files are wrong.
+    """Return the valid user settings by name, and the errors of the invalid files.
 
-    And what is wrong with these.
+    The files are taken as they were when the node's settings were read.
     """
     people, faults = dict[str, PersonSettings](), list[str]()
     for file, said in settings.people_files.items():
@@ -73,7 +70,7 @@ def fold_name(name: str) -> str:
 
 
 def person_file(folder: Path, name: str) -> Path:
-    """Where a person's file is, or would be, in a node's folder. Raises SettingsError for what is no name."""
+    """Return the path of a user's settings file. Raises SettingsError for an invalid name."""
     _check_name(name)
     return folder / FOLDER / f"{name}.toml"
 

@@ -1,6 +1,6 @@
-"""Under which addresses browsers reach the page: no request for another one is answered.
+"""The origins under which browsers may reach the page. Requests for any other are rejected.
 
-A page on another site could otherwise have its own name lead to this machine, and read what the page shows.
+This prevents DNS rebinding, by which another site could read the page.
 """
 
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ _USUAL = {"http": ":80", "https": ":443"}
 
 @dataclass(frozen=True, slots=True)
 class Origin:
-    """A scheme and a host with its port, as browsers write them: without the port that is usual."""
+    """A web origin: scheme and host, with the port unless it is the default."""
 
     scheme: str
     host: str
@@ -24,12 +24,12 @@ class Origin:
 
     @property
     def is_encrypted(self) -> bool:
-        """Whether nobody on the way reads what goes between browser and page."""
+        """Whether the origin uses HTTPS."""
         return self.scheme == "https"
 
 
 def origins_of(page: PageSettings) -> tuple[Origin, ...]:
-    """All of them. The first is the one to tell people."""
+    """List the page's allowed origins. The first is the one to show to users."""
     scheme = "https" if page.certificate_file else "http"
     is_here = is_loopback(page.host) or page.host in EVERYWHERE
     own = ("127.0.0.1", "localhost", "[::1]") if is_here else (page.host,)

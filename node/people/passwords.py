@@ -1,4 +1,4 @@
-"""Passwords as people's files keep them: by scrypt (RFC 7914), with its parameters, so that these can change.
+"""Password hashes by scrypt (RFC 7914), stored with their parameters so that these can change.
 
 A hash takes a tenth of a second and 32 MiB on purpose: never compute one on an event loop.
 """
@@ -23,7 +23,7 @@ _MEMORY_MAX = 256 * 1024 * 1024
 
 @dataclass(frozen=True, slots=True)
 class Cost:
-    """What a hash takes. ln: binary logarithm of the rounds; r: size of a block; p: how often."""
+    """Parameters of scrypt. ln: binary logarithm of the rounds. r: block size. p: parallelism."""
 
     ln: int = 15
     r: int = 8
@@ -34,14 +34,14 @@ USUAL = Cost()
 
 
 def hash_of(password: str, cost: Cost = USUAL) -> str:
-    """What a person's file keeps of a password."""
+    """Hash a password with a random salt, in the form that a user's settings file holds."""
     salt = secrets.token_bytes(16)
     found = _derived(password, salt, cost)
     return f"$scrypt$ln={cost.ln},r={cost.r},p={cost.p}${_text(salt)}${_text(found)}"
 
 
 def is_password(password: str, kept: str) -> bool:
-    """Whether a hash was made of this password."""
+    """Return whether a password matches a stored hash."""
     match = _FORM.fullmatch(kept)
     if match is None or len(password) > CHARACTERS_MAX:
         return False
@@ -68,7 +68,7 @@ def _is_bearable(ln: int, r: int, p: int) -> bool:
 
 
 HASHED = AfterValidator(_checked)
-"""What a setting must be that holds such a hash."""
+"""Validator for a setting that holds a password hash."""
 
 
 def _text(raw: bytes) -> str:

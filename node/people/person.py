@@ -1,4 +1,4 @@
-"""A person as the page knows one."""
+"""The signed-in user of the web page."""
 
 from node.base.printed import PrintedModel
 from node.clients.reading_rights import PageRole, Right, Rights
@@ -6,11 +6,10 @@ from node.people.files import Language
 
 
 class Person(PrintedModel):
-    """Who has signed in. name: by which that is done, and which the log tells.
+    """A signed-in user. name: the sign-in name, which also appears in the log.
 
-    rights: what the person may read and do, as `rights_of` has decided. Of an operator of the SP alone
-    `rights.institution` is empty and `rights.allowed` has nothing but Right.NODE. language: of the page,
-    until the person chooses another one.
+    rights: from `rights_of`. A user who is only an SP operator has an empty `rights.institution` and only
+    Right.NODE. language: the page's default language for this user.
     """
 
     name: str
@@ -20,5 +19,5 @@ class Person(PrintedModel):
     language: Language | None = None
 
     def may(self, right: Right) -> bool:
-        """Whether a view or an act that needs this right is open to the person."""
+        """Return whether the user has a right."""
         return right in self.rights.allowed

@@ -1,4 +1,4 @@
-"""An OpenID Connect proxy in front of the page, and whom it has signed in."""
+"""Sign-in through an OpenID Connect proxy in front of the page."""
 
 import hmac
 from collections.abc import Mapping
@@ -10,7 +10,7 @@ from node.setup.page_settings import ProxySettings
 
 
 class Proxy:
-    """Believes a proxy that comes from a known address and knows the secret. Raises SecretFileError."""
+    """A sign-in proxy, trusted by its IP address and a shared secret. Raises SecretFileError."""
 
     def __init__(self, settings: ProxySettings) -> None:
         self.sign_out_url = settings.sign_out_url
@@ -18,13 +18,13 @@ class Proxy:
         self._secret = secret_text_in(settings.secret_file).encode()
 
     def named(self, headers: Mapping[str, str], peer: str) -> str:
-        """The name of whom the proxy has signed in; empty for nobody, and where another one asks."""
+        """Return the user whom the proxy signed in; empty if none, or if the sender is untrusted."""
         if not self._is_from(headers, peer):
             return ""
         return fold_name(headers.get(self._settings.name_header, "").strip(" \t"))
 
     def address_behind(self, headers: Mapping[str, str], peer: str) -> str:
-        """The browser's address, where the proxy tells it; else the one that the request comes from."""
+        """Return the browser's IP address as forwarded by the trusted proxy, or else the peer's."""
         last = headers.get("X-Forwarded-For", "").rpartition(",")[2].strip()
         try:
             return str(ip_address(last)) if self._is_from(headers, peer) else peer

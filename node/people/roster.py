@@ -1,10 +1,6 @@
-"""The people who may sign in now: as their files were when the node started, or at the last `yakujo reload`.
+"""The users who may sign in, as of the node's start or the last `yakujo reload`.
 
-    roster_of(settings, network)              what the files say
-    Roster(data_folder).take_over(entries)    from then on that holds: in the node
-    Roster(data_folder).entries               what holds: in the page's process
-
-The node and the page are two processes, so this stands in a file of the data folder.
+The node writes the roster to a file in the data folder, and the page's process reads it.
 """
 
 import hashlib
@@ -31,7 +27,7 @@ ROSTER_FILE = "people.json"
 
 
 class Entry(PrintedModel):
-    """A person who may sign in. password: its hash. second_factor: whether it needs a code from an app."""
+    """A user who may sign in. password: its hash. second_factor: whether a TOTP code is needed."""
 
     person: Person
     password: str | None = None
@@ -39,10 +35,7 @@ class Entry(PrintedModel):
 
     @cached_property
     def mark(self) -> str:
-        """Another one where the person's rights or password are others.
-
-        A sign-in counts under its own mark alone, so it ends with such a change.
-        """
+        """A digest of the user's rights and credentials. A session ends when this changes."""
         counts = self.model_dump(mode="json", exclude={"person": {"name", "full_name", "language"}})
         return hashlib.sha256(json.dumps(_in_order(counts), sort_keys=True).encode()).hexdigest()[:16]
 
@@ -52,7 +45,7 @@ _WRITTEN = TypeAdapter(dict[str, Entry])
 
 
 def roster_of(settings: NodeSettings, network: Network) -> tuple[dict[str, Entry], list[str]]:
-    """What people's files say, by name, without those that are wrong; and what is wrong with these."""
+    """Build the roster entries by name from the user files; also return the invalid files' errors."""
     people, faults = people_of(settings)
     entries, clients = dict[str, Entry](), {client.name: client for client in settings.clients}
     for name, one in people.items():
@@ -102,7 +95,7 @@ class Roster:
 
     @property
     def entries(self) -> Entries:
-        """By name, as they are now; nobody before the node has said who."""
+        """The current entries by user name; empty until the node has written the roster."""
         try:
             status = self._file.stat()
             version = status.st_ino, status.st_mtime_ns
@@ -113,13 +106,13 @@ class Roster:
         return self._read[1]
 
     def take_over(self, entries: Entries) -> None:
-        """Let these people sign in from now on, and no others."""
+        """Replace the roster: only these users may sign in from now on."""
         self._file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         write_private(self._file, _WRITTEN.dump_json(dict(entries)))
 
 
 def _in_order(tree: Any) -> Any:
-    """The same with its lists in order: they were sets."""
+    """Sort all lists in a JSON tree, because they came from sets."""
     if isinstance(tree, dict):
         return {name: _in_order(value) for name, value in tree.items()}
     return sorted(map(str, tree)) if isinstance(tree, list) else tree

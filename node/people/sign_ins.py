@@ -1,12 +1,7 @@
-"""Who is signed in to the page: by a cookie of 32 random bytes, of which only the SHA-256 is kept.
+"""Sessions of the web page, identified by a cookie of 32 random bytes. Only its SHA-256 is stored.
 
-    sign_ins.take_over(entries)         who may sign in: the node says so, when it starts and at each reload
-    sign_ins.address_for("tanaka")      a one-time address's secret, from any process beside the node
-    sign_ins.begin_once(secret)         signs in with it: once
-    sign_ins.person_of(cookie)          who asks
-
-Each sign-in and each address is a small file in data/sign-ins. Whoever deletes them signs everybody out.
-All of it is quick enough for an event loop.
+Each session and each one-time sign-in link is a small file in data/sign-ins, so any process beside the node
+can create one. Deleting the files signs everybody out. All calls are quick enough for an event loop.
 """
 
 import hashlib
@@ -35,7 +30,7 @@ SEEN_SECONDS = 60.0  # how exactly it is known when somebody was last seen
 
 
 class Way(StrEnum):
-    """How somebody has signed in."""
+    """The method by which a user signed in."""
 
     ADDRESS = "one-time address"
     PASSWORD = "password"  # noqa: S105 - no password, but the word
@@ -44,21 +39,21 @@ class Way(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Lasting:
-    """How long a sign-in lasts: without any request, and at most."""
+    """The idle timeout and the maximum age of a page session."""
 
     idle_seconds: float = 4 * 3_600
     seconds_max: float = 12 * 3_600
 
 
 def lasting_of(page: PageSettings) -> Lasting:
-    """As the settings have it."""
+    """Return the session lifetime from the page's settings."""
     return Lasting(page.idle_hours * 3_600, page.hours_max * 3_600)
 
 
 class _KeptSignIn(PrintedModel):
-    """A sign-in, or an address that leads to one. mark: of the person's entry, see there.
+    """A stored session or one-time link. mark: the fingerprint of the user's roster entry.
 
-    at: when it was made. When a sign-in was last used, the file's own time says.
+    at: the creation time. The file's modification time records the last use.
     """
 
     person: str
@@ -68,7 +63,7 @@ class _KeptSignIn(PrintedModel):
 
 
 class SignIns:
-    """The sign-ins at one node's page. clock: seconds since 1970."""
+    """The sessions, one-time links and known browsers of a node's page. clock: seconds since 1970."""
 
     def __init__(
         self, data_folder: Path, lasting: Lasting | None = None, clock: Callable[[], float] = time.time
@@ -82,7 +77,7 @@ class SignIns:
         self._addresses = data_folder / SIGN_INS / "addresses"
 
     def take_over(self, entries: Entries) -> None:
-        """Let these people sign in from now on, and no others. Who has other rights now is signed out."""
+        """Replace the roster, and sign out users who were removed or whose rights changed."""
         Codes(self.data_folder).delete_reassigned(self.roster.entries, entries)
         self.roster.take_over(entries)
         for folder in (self._begun, self._addresses, self._browsers):
@@ -101,10 +96,9 @@ class SignIns:
         Codes(self.data_folder).delete_except(names)
 
     def person_of(self, cookie: str, *, is_there: bool = True) -> Person | None:
-        """Who is signed in by a cookie; None for nobody, or where the sign-in has ended.
+        """Return the user of a session cookie; None if there is no such session or it has ended.
 
-        is_there: whether a person has asked for something. What an open page asks by itself keeps nobody
-        signed in.
+        is_there: whether the user made the request. Automatic refreshes do not keep a session alive.
         """
         found = self._signed_in(cookie)
         if found is None:
@@ -116,12 +110,12 @@ class SignIns:
         return entry.person
 
     def way_of(self, cookie: str) -> Way | None:
-        """How the person of a cookie has signed in."""
+        """Return the method by which the session of a cookie was started."""
         kept = _read(self._begun / _digest(cookie))
         return kept.way if kept else None
 
     def begin(self, name: str, way: Way) -> str | None:
-        """Sign a person in who has proved to be one; the new cookie, or None for who may not sign in."""
+        """Start a session for an authenticated user. Return its cookie; None if not on the roster."""
         entry = self.roster.entries.get(name)
         if entry is None:
             return None
@@ -133,7 +127,7 @@ class SignIns:
         (self._begun / _digest(cookie)).unlink(missing_ok=True)
 
     def note_browser(self, name: str) -> str | None:
-        """A cookie for the browser in which a person has signed in: the next time, it is known."""
+        """Return a cookie that marks a browser as known for a user who has signed in there."""
         entry = self.roster.entries.get(name)
         if entry is None:
             return None
@@ -147,7 +141,7 @@ class SignIns:
         return is_recent and kept is not None and kept.person == name and self._entry(kept) is not None
 
     def address_for(self, name: str) -> str | None:
-        """The secret of an address that signs a person in, once and soon; None for who may not sign in."""
+        """Create the secret of a short-lived one-time sign-in link; None if not on the roster."""
         entry = self.roster.entries.get(name)
         if entry is None:
             return None
@@ -155,7 +149,7 @@ class SignIns:
         return self._keep(self._addresses, entry, Way.ADDRESS)
 
     def addressed(self, secret: str) -> Person | None:
-        """Whom an address would sign in; None where it was used, or is too old."""
+        """Return the user whom a one-time link would sign in; None if it is used or expired."""
         kept = _read(self._addresses / _digest(secret))
         entry = self._entry(kept)
         if kept is None or entry is None or not 0 <= self._clock() - kept.at < ADDRESS_SECONDS:
@@ -163,7 +157,7 @@ class SignIns:
         return entry.person
 
     def begin_once(self, secret: str) -> str | None:
-        """Sign in with the secret of an address; the new cookie, or None where it does not count any more."""
+        """Use up a one-time link and return the session cookie; None if the link is invalid."""
         person = self.addressed(secret)
         if person is None:
             return None
@@ -174,7 +168,7 @@ class SignIns:
         return self.begin(person.name, Way.ADDRESS)
 
     def _signed_in(self, cookie: str) -> tuple[Path, Entry, float] | None:
-        """The file of a sign-in that counts, whose it is, and how long nobody has used it."""
+        """Return a valid session's file, roster entry and idle seconds."""
         file = self._begun / _digest(cookie)
         kept = _read(file)
         if kept is None:
@@ -192,12 +186,12 @@ class SignIns:
         return None
 
     def _entry(self, kept: _KeptSignIn | None) -> Entry | None:
-        """Of whom something was kept; None where the person's rights are others by now."""
+        """Return a record's roster entry; None if the user's rights have changed since."""
         entry = self.roster.entries.get(kept.person) if kept else None
         return entry if entry and kept and entry.mark == kept.mark else None
 
     def _keep(self, folder: Path, entry: Entry, way: Way) -> str:
-        """The secret to which the new file belongs."""
+        """Write a new record and return its secret."""
         secret, now = secrets.token_urlsafe(32), self._clock()
         folder.mkdir(mode=0o700, exist_ok=True)
         file = folder / _digest(secret)
@@ -207,7 +201,7 @@ class SignIns:
         return secret
 
     def _forget(self, folder: Path, seconds: float) -> None:
-        """Delete what nobody has used for so long."""
+        """Delete the records that were unused for this many seconds."""
         for file in _files(folder):
             with suppress(FileNotFoundError):
                 if self._clock() - file.stat().st_mtime > seconds:
@@ -227,5 +221,5 @@ def _read(file: Path) -> _KeptSignIn | None:
 
 
 def _digest(secret: str) -> str:
-    """The file's name. What has not the form of a secret gives the name of none."""
+    """Return the file name for a secret. Hashing makes any input safe as a name."""
     return hashlib.sha256(secret.encode("utf-8", "replace")).hexdigest()

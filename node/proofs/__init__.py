@@ -1,8 +1,8 @@
-"""Proofs for outsiders: that an entry stands on the ledger, and what it says.
+"""Proofs for outsiders that an entry is on the ledger, and of its content.
 
-subjects, attested_places    which entries prove what an operator asks for
-export                       a proof, made from a node's store
-proof                        the file that holds it
-check, keys                  the proof, checked by anybody without a node, and whose signatures count
-disclosure                   what the proven entry says
+subjects, attestation_lookup    find the entries that an operator wants to prove
+export                          builds a proof from a node's store
+proof                           the proof's file format
+check, keys                     verify a proof without a node, and decide whose signatures count
+disclosure                      reveals the content of the proven entry
 """

@@ -1,4 +1,4 @@
-"""Where on the ledger a result was attested: attestations are sealed, and are found by opening them."""
+"""Locate the attestations of a result on the ledger, by decrypting the entries that follow it."""
 
 import sqlite3
 from typing import NamedTuple
@@ -13,7 +13,7 @@ from node.store.store import each
 
 
 class AttestedAt(NamedTuple):
-    """An attestation of `sp`, and where it stands."""
+    """The ledger position of a service provider's attestation."""
 
     position: int
     sp: str
@@ -22,9 +22,9 @@ class AttestedAt(NamedTuple):
 def attestations_of(
     connection: sqlite3.Connection, register: Register, ring: KeyRing, position: int
 ) -> list[AttestedAt]:
-    """Where each SP attested what was decided at a position: the attestations that count, in order.
+    """Locate each SP's valid attestation of the decision at a position, in ledger order.
 
-    Empty where there are none, or where their day was destroyed.
+    The list is empty if there are none, or their day was destroyed.
     """
     waiting = {sp for (sp,) in each(connection, "SELECT sp FROM attested WHERE position = ?", position)}
     keys = each(connection, "SELECT key_id FROM decided WHERE position = ?", position)

@@ -1,10 +1,8 @@
-"""Whether a proof holds, and on whose word: offline, of the proof and the network file alone.
+"""Verify a proof offline, from the proof and the network file alone.
 
-    verify(proof, network) -> Verdict, else ProofInvalidError
-
-The reader believes no single member: more than half of those whose keys he knows (node.proofs.keys) must have
-signed the root. Every byte of a proof counts, also in cosignatures by keys that he does not know: those are
-checked with the keys that the proof itself names, and are told, but not counted.
+No single member is trusted: more than half of those with known keys (node.proofs.keys) must have signed the
+root. Every byte of a proof is checked. Cosignatures by unknown keys are verified against the keys in the
+proof and reported, but not counted.
 """
 
 import hashlib
@@ -38,7 +36,7 @@ _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 class Cosigner(PrintedModel):
-    """Who signed the root. counted: by a key that the reader knows, so that the member's word counts."""
+    """A member that signed a proof's root. counted: its key is trusted, so the signature counts."""
 
     sp: str
     time: datetime
@@ -46,11 +44,11 @@ class Cosigner(PrintedModel):
 
 
 class Verdict(PrintedModel):
-    """What a proof that holds proves.
+    """The facts that a valid proof establishes about a ledger entry.
 
-    network_id, root, digest: hexadecimal; digest: SHA-256 of the entry. kind: of the entry. block, index: its
-    place in the blocks of `sp`, the index from 0. block_time: as `sp` said; None where the proof does not
-    show it by a key that the reader knows. size: of the tree. needed: how many of `members` had to sign.
+    network_id, root, digest: hexadecimal. digest: the entry's SHA-256. block, index: its place in the blocks
+    of `sp`, the index from 0. block_time: as `sp` claimed it; None unless signed by a trusted key. size: of
+    the Merkle tree. needed: how many of `members` had to sign.
     """
 
     holds: Literal[True] = True
@@ -71,7 +69,7 @@ class Verdict(PrintedModel):
 
 
 class Refutation(PrintedModel):
-    """That a proof does not hold, and why, for programs and for people."""
+    """The printed result for an invalid proof, with a reason code and an explanation."""
 
     holds: Literal[False] = False
     reason: ProofFault
@@ -81,10 +79,10 @@ class Refutation(PrintedModel):
 def verify(
     proof: Proof, network: Network, *, vkeys: Sequence[VerifierKey] = (), at_least: int | None = None
 ) -> Verdict:
-    """What `proof` proves; ProofInvalidError where it does not hold. Needs nothing but its arguments.
+    """Verify a proof offline and return what it establishes. Raises ProofInvalidError if it is invalid.
 
-    at_least: how many members must have signed, by default more than half of those whose keys are known.
-    Raises StrangeKeyError for a vkey that is not of this network.
+    at_least: the signatures required, by default a majority of the members with known keys. Raises
+    StrangeKeyError for a vkey that does not belong to this network.
     """
     _check_network(proof, network)
     known = known_keys(network, proof.acts, vkeys)
@@ -205,7 +203,7 @@ def _check_members(cosigners: Sequence[Cosigner], known: KnownKeys, needed: int)
 
 
 def listed(names: Sequence[str]) -> str:
-    """Names in a sentence."""
+    """Join names as "a, b and c"; "nobody" if there are none."""
     if len(names) < 2:  # noqa: PLR2004 - one name, or none
         return "".join(names) or "nobody"
     return f"{', '.join(names[:-1])} and {names[-1]}"
@@ -220,5 +218,5 @@ def _kind(raw: bytes) -> str:
             case _, [int(number), *_]:
                 return EntryKind(number).name.lower()
     except EntryInvalidError:
-        pass  # nodes pass over it, and yet it has its place
+        pass  # nodes ignore it, but it still has a position
     return "unreadable"

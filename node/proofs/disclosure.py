@@ -1,15 +1,12 @@
-"""What one entry says, for somebody who holds no key: the key of this message alone, beside its proof.
+"""Reveal one proven entry to an outsider, by disclosing the key of that message alone.
 
-    disclose(entry, sp, position, secret) -> Disclosure         write_disclosure, read_disclosure
-    said_by(proof, raw) -> what the proven entry says, opened by the disclosure or the document in `raw`
+The key decrypts no other entry (node.sealing.sealing). AES-GCM does not commit to its key, so an entry's
+author could search for a second key that gives another text. The plaintext must therefore be a submission or
+attestation in canonical form, correctly padded: two key streams would have to agree in every byte that the
+form fixes, starting with the first thirteen, and be valid in the rest.
 
-The key opens this entry and no other (node.sealing.sealing). AES-GCM does not commit to its key: whoever made
-an entry could look for a second key that opens it to another text. So what is opened must be a submission or
-an attestation in its one canonical form, padded by the rule: two key streams would have to agree in every
-byte that the form fixes, the first thirteen to begin with, and make sense of the others.
-
-An act names what two sides have agreed on by a document's id alone. There the document with its own key
-(node.sealing.document) shows what it is about: nobody can make another one with the same id.
+A governance act names an agreed document only by its id. Such an act is revealed by the document and its key
+(node.sealing.document); nobody can make another document with the same id.
 """
 
 import hashlib
@@ -31,16 +28,16 @@ from node.proofs.proof import Proof
 from node.sealing.document import Opening
 from node.sealing.sealing import DaySecret, SealingError, open_sealed
 
-SEALED = ("sealed", "attestation")  # the kinds of entries that hide something, as a verdict names them
+SEALED = ("sealed", "attestation")  # the encrypted kinds of entry, as a verdict names them
 Hash = Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
 
 
 class DisclosureInvalidError(ValueError):
-    """A disclosure that opens nothing; the text says why."""
+    """Raised when a disclosure cannot be made or does not decrypt its entry; the text says why."""
 
 
 class Disclosure(Canonical):
-    """The key of one message, not for everybody; hexadecimal, as the network's id and the entry's SHA-256."""
+    """The confidential key of one ledger entry. entry: its SHA-256. Hashes and key are hexadecimal."""
 
     form: Literal["yakujo disclosure 1"] = "yakujo disclosure 1"
     network: Hash
@@ -50,13 +47,13 @@ class Disclosure(Canonical):
 
 
 class DisclosedVerdict(Verdict):
-    """What a proof that holds proves, and what its entry says or names: as data."""
+    """A valid proof's verdict, with the disclosed content of its entry in `said`."""
 
     said: dict[str, Any]
 
 
 class FalseDisclosure(PrintedModel):
-    """That a disclosure does not open the entry that a proof, which holds, proves; why, for people."""
+    """The printed result when a proof is valid, but the disclosure does not decrypt its entry."""
 
     holds: Literal[False] = False
     reason: Literal["disclosure"] = "disclosure"
@@ -67,7 +64,7 @@ DISCLOSURE: TypeAdapter[Disclosure] = TypeAdapter(Disclosure)
 
 
 def disclose(raw: bytes, sp: str, position: int, secret: DaySecret) -> Disclosure:
-    """The disclosure of an entry in a block of `sp`, else DisclosureInvalidError: it may hold nothing."""
+    """Derive the key that reveals one entry in a block of `sp`. Raises DisclosureInvalidError."""
     entry = _sealed(raw)
     key = secret.message_key(entry.entry_id)
     _opened(entry, sp, secret)
@@ -77,17 +74,17 @@ def disclose(raw: bytes, sp: str, position: int, secret: DaySecret) -> Disclosur
 
 
 def sealed_with(raw: bytes) -> bytes:
-    """The key id of the day secret that an entry is sealed with, else DisclosureInvalidError."""
+    """Return the id of the day secret that encrypts an entry. Raises DisclosureInvalidError."""
     return _sealed(raw).key_id
 
 
 def write_disclosure(disclosure: Disclosure) -> bytes:
-    """The byte form: JSON in one line."""
+    """Encode a disclosure as one line of canonical JSON."""
     return canonical_bytes(disclosure) + b"\n"
 
 
 def read_disclosure(raw: bytes) -> Disclosure:
-    """The disclosure in `raw`, else DisclosureInvalidError."""
+    """Decode a disclosure file. Raises DisclosureInvalidError."""
     try:
         return from_canonical_bytes(DISCLOSURE, raw.removesuffix(b"\n"))
     except ValueError as error:
@@ -95,7 +92,7 @@ def read_disclosure(raw: bytes) -> Disclosure:
 
 
 def disclosed(proof: Proof, disclosure: Disclosure) -> Submission | Attestation | Word:
-    """What the entry says that `proof` proves. Raises DisclosureInvalidError."""
+    """Decrypt a proof's entry with a disclosure. Raises DisclosureInvalidError."""
     same = (disclosure.network, disclosure.position) == (proof.network.hex(), proof.position)
     if not same or disclosure.entry != hashlib.sha256(proof.entry).hexdigest():
         raise DisclosureInvalidError(
@@ -107,7 +104,7 @@ def disclosed(proof: Proof, disclosure: Disclosure) -> Submission | Attestation 
 
 
 def with_said(verdict: Verdict, said: dict[str, Any]) -> DisclosedVerdict:
-    """The verdict of a proof with what its entry says."""
+    """Return a proof's verdict, extended with the disclosed content of its entry."""
     return DisclosedVerdict(**verdict.model_dump(), said=said)
 
 
@@ -150,7 +147,7 @@ def _opened(entry: SealedEntry, sp: str, secret: DaySecret) -> Submission | Atte
 
 
 def said_by(proof: Proof, raw: bytes) -> dict[str, Any]:
-    """What the entry says that `proof` proves, as data. Raises DisclosureInvalidError."""
+    """Return a proven entry's content, using a disclosure or document. Raises DisclosureInvalidError."""
     try:
         opening = Opening.from_bytes(raw)
     except ValueError:

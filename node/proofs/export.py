@@ -1,10 +1,7 @@
-"""The proof of an entry, made of a node's store: that it stands on the ledger, for somebody who has no node.
+"""Build from a node's store a proof that an entry is on the ledger, for somebody without a node.
 
-    prove(connection, network, position) -> Proven
-
-A proof needs a root that more than half of the members have signed and that the entry is under. Of those, the
-smallest is taken that the most of them have signed: all, where there is one. Each proof is checked, as its
-reader will check it, before anybody gets it.
+A proof needs a root that covers the entry and that more than half of the members have signed. The root with
+the most signatures is chosen, and of those the earliest. Each proof is verified before it is returned.
 """
 
 import json
@@ -56,7 +53,7 @@ _VOTES = (
 
 
 class NotCoveredError(NotFoundError):
-    """There is no root yet that enough members have signed and that the entry is under."""
+    """Raised when no root signed by enough members covers the entry yet."""
 
     def __init__(self, position: int) -> None:
         super().__init__(
@@ -66,14 +63,14 @@ class NotCoveredError(NotFoundError):
 
 
 class Proven(NamedTuple):
-    """A proof, and what it proves."""
+    """A proof, with the verdict from verifying it."""
 
     proof: Proof
     verdict: Verdict
 
 
 class Stored(NamedTuple):
-    """An entry as the archive has it, and the whole block that holds it. place: in the block, from 0."""
+    """An archived entry and the whole block that holds it. place: its index in the block, from 0."""
 
     entry: bytes
     place: int
@@ -81,10 +78,9 @@ class Stored(NamedTuple):
 
 
 def prove(connection: sqlite3.Connection, network: Network, position: int) -> Proven:
-    """The proof of the entry at a position.
+    """Build and verify the inclusion proof of the entry at a position.
 
-    Raises NotFoundError where there is none, NotCoveredError, and StoreError where the store does not hold
-    together.
+    Raises NotFoundError if there is no such entry, NotCoveredError, or StoreError if the store is damaged.
     """
     register = stored_register(connection, network)
     stored = stored_entry(connection, position)
@@ -92,7 +88,7 @@ def prove(connection: sqlite3.Connection, network: Network, position: int) -> Pr
         try:
             proof = _proof(connection, register, position, stored, size)
             return Proven(proof, verify(proof, network))
-        except NoteInvalidError:  # by keys that are nobody's any more
+        except NoteInvalidError:  # signed only with keys no longer known
             continue
         except ProofInvalidError as error:
             if error.reason is not ProofFault.MEMBERS:
@@ -103,7 +99,7 @@ def prove(connection: sqlite3.Connection, network: Network, position: int) -> Pr
 
 
 def stored_entry(connection: sqlite3.Connection, position: int) -> Stored:
-    """The entry at a position. Raises NotFoundError."""
+    """Read the entry at a position from the archive, with its block. Raises NotFoundError."""
     for first, block in archive_table.block_holding(connection, position):
         entries = cbor.decode_byte_strings(block)[1:]
         if position - first < len(entries):
@@ -169,10 +165,10 @@ def _damaged(position: int, error: Exception) -> StoreError:
 
 
 def with_keys(proof: Proof, keys: Mapping[str, Iterable[Ed25519PublicKey]]) -> Proof:
-    """`proof` with those of `keys` (by SP, all that it ever had) by which its parts are signed.
+    """Return `proof` with the keys that signed its parts. keys: all that each SP has ever had.
 
-    Cosignatures by no such key are left out. Raises CheckpointInvalidError and BlockInvalidError where
-    checkpoint or header is not what it should be, NoteInvalidError where no cosignature remains.
+    Cosignatures by other keys are dropped. Raises CheckpointInvalidError or BlockInvalidError for an invalid
+    checkpoint or header, and NoteInvalidError if no cosignature remains.
     """
     checkpoint, lines = parse_checkpoint(proof.checkpoint)
     signers = [(line, _signer(checkpoint, line, keys)) for line in lines]

@@ -1,11 +1,10 @@
-"""Whose keys a reader of a proof knows: the founders', those by votes on the ledger, those he was told.
+"""Determine the member keys that a proof's verifier trusts: the founders', voted ones and given ones.
 
-The network file names the founders' keys; its id is what the reader has to compare with what he was told.
-Members that joined, left or changed keys since are those that the votes in the proof make so: each vote is in
-a block signed by a member of its moment. That no vote is left out an outsider cannot see; leaving some out
-gains nothing without the keys of more than half of the members of some moment. A reader who knows better
-names keys himself (vkeys, node.ledger.checkpoint): they stand instead of what network file and votes say of
-those SPs.
+The network file has the founders' keys; the verifier must compare its id with one from a trusted source.
+Later changes of members and keys follow from the votes in the proof, each in a block signed by a member of
+that time. An outsider cannot see whether votes are omitted, but omitting some gains nothing without the keys
+of a majority of the members at some time. Keys that the verifier gives (vkeys, node.ledger.checkpoint)
+override the network file and the votes for those SPs.
 """
 
 import datetime
@@ -30,27 +29,27 @@ from node.proofs.proof import ProofFault, ProofInvalidError
 from node.register.register import ActRefusedError, Register
 
 MembershipAct = AdmitMember | RemoveMember | ReplaceMemberKey | SetQuorum | Withdraw
-"""What decides who is a member: votes on it, on how many must vote so, and what takes a vote back."""
+"""The acts that determine membership: votes on members, keys and quorums, and their withdrawal."""
 _ANY_DAY = datetime.date.min  # it does not matter to a vote
 
 
 class StrangeKeyError(ValueError):
-    """A key that the reader gave cannot be one of a member of this network; the text says why."""
+    """Raised when a key given by the verifier cannot belong to a member of this network."""
 
 
 @dataclass(frozen=True, slots=True)
 class KnownKeys:
-    """Public keys by SP, 32 bytes each. current: of the members. ever: with those that members once had."""
+    """The 32-byte public keys that a verifier trusts, by SP. ever: includes members' former keys."""
 
     current: Mapping[str, frozenset[bytes]]
     ever: Mapping[str, frozenset[bytes]]
 
 
 def known_keys(network: Network, acts: Iterable[bytes], vkeys: Sequence[VerifierKey] = ()) -> KnownKeys:
-    """The keys after the votes in `acts`, whole blocks in the order of the ledger, and as the reader says.
+    """Derive the trusted keys from the network file, the blocks of votes in `acts`, and `vkeys`.
 
-    Raises ProofInvalidError where a block is not by a member of its moment, StrangeKeyError for a vkey that
-    is not of this network.
+    The blocks must be in ledger order. Raises ProofInvalidError if one is not signed by a member of its time,
+    and StrangeKeyError for a vkey that does not belong to this network.
     """
     told = _told(network, vkeys)
     register = Register(network)

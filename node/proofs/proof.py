@@ -1,16 +1,13 @@
-"""The proof of an entry, as a file: that it stands on the ledger, checked by anybody, offline, for ever.
+"""The file format of a proof that an entry is on the ledger, which anybody can verify offline.
 
-    write_proof(proof) -> bytes                 read_proof(raw) -> Proof
-    node.proofs.check.verify(proof, network) says whether it holds and for whom
-
-The form is that of C2SP tlog-proof: a line that names the form, `extra`, the position, the hashes of the path
-from the leaf up, an empty line, and the checkpoint with its cosignatures. `extra` is deterministic CBOR:
+The format is C2SP tlog-proof: a format line, `extra`, the position, the hashes of the path from the leaf up,
+an empty line, and the checkpoint with its cosignatures. `extra` is deterministic CBOR:
 
     [1, network id, SP, block number, index in the block, entry, header, [[SP, public key] …], [block …]]
 
-It holds what the leaf is made of, the block's signed header, which tells the time, the keys that header and
-cosignatures are to be checked with, and the blocks by whose votes the members came to be others than the
-founders. A proof has one byte form, and each byte of it is bound by a hash or a signature.
+That is the leaf's content, the block's signed header with its time, the keys for header and cosignatures, and
+the blocks with votes that changed the membership. A proof has exactly one encoding, and every byte is bound
+by a hash or a signature. node.proofs.check verifies it.
 """
 
 import base64
@@ -33,7 +30,7 @@ _NOT_A_PROOF = "this is not a proof, or it was altered: "
 
 
 class ProofFault(StrEnum):
-    """Why a proof does not hold."""
+    """The reason why a proof is invalid."""
 
     FORM = "form"  # not a proof, or not in its one byte form
     NETWORK = "network"  # of another network
@@ -45,7 +42,7 @@ class ProofFault(StrEnum):
 
 
 class ProofInvalidError(Exception):
-    """A proof that does not hold. `reason` is for programs, the text for people."""
+    """Raised when a proof is invalid. `reason` is a code for programs; the text is for people."""
 
     def __init__(self, reason: ProofFault, text: str) -> None:
         super().__init__(text)
@@ -54,7 +51,7 @@ class ProofInvalidError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class MemberKey:
-    """A key that something in a proof is signed with. public: 32 bytes, Ed25519."""
+    """A member's public key that signed part of a proof. public: 32 bytes, Ed25519."""
 
     sp: str
     public: bytes
@@ -62,12 +59,12 @@ class MemberKey:
 
 @dataclass(frozen=True, slots=True)
 class Proof:
-    """What is to be proven, and by what.
+    """A ledger entry with the evidence that it is on the ledger.
 
-    network: its id. sp, number, index: whose block, its number, and the entry's place in it, from 0. header:
-    the block's signed header (node.ledger.block_header), empty where it is left out. position: on the ledger.
-    path: node.ledger.tree. checkpoint: the note (node.ledger.checkpoint). keys: in ascending order. acts:
-    whole blocks, in the order of the ledger.
+    network: its id. sp, number, index: the block's author and number, and the entry's index in it, from 0.
+    header: the signed block header (node.ledger.block_header), or empty. path: the Merkle inclusion path
+    (node.ledger.tree). checkpoint: the signed note (node.ledger.checkpoint). keys: in ascending order. acts:
+    whole blocks with membership votes, in ledger order.
     """
 
     network: bytes
@@ -84,7 +81,7 @@ class Proof:
 
 
 def write_proof(proof: Proof) -> bytes:
-    """The byte form of `proof`."""
+    """Encode a proof in the C2SP tlog-proof format."""
     place: list[cbor.Item] = [proof.network, proof.sp, proof.number, proof.index]
     keys: list[cbor.Item] = [[key.sp, key.public] for key in proof.keys]
     extra = cbor.encode([EXTRA_VERSION, *place, proof.entry, proof.header, keys, list(proof.acts)])
@@ -94,7 +91,7 @@ def write_proof(proof: Proof) -> bytes:
 
 
 def read_proof(raw: bytes) -> Proof:
-    """The proof in `raw`, its form checked and nothing else, else ProofInvalidError(FORM)."""
+    """Decode a proof file, checking only its format. Raises ProofInvalidError(FORM)."""
     if len(raw) > PROOF_BYTES_MAX:
         _refuse(f"a proof has at most {PROOF_BYTES_MAX} bytes")
     head, blank, checkpoint = raw.partition(b"\n\n")

@@ -1,10 +1,8 @@
-"""What an operator wants proven: the entries on the ledger that a reference, an id or a position names.
+"""Resolve a reference, id or position to the ledger entries that an operator wants proven.
 
-    subjects(view, asked, ring) -> the entries, each with what it is, in order
-
-For a trade these are all submissions about it and, where there are keys to find them with, the attestations
-of its last result. "decision:ab12" is what was said for a decision, by its id. "position:34" is one entry,
-whatever it is, also one that this node cannot read.
+A trade resolves to all its submissions and, if keys are available, the attestations of its last result.
+"decision:ab12" resolves to the approvals of that governance decision. "position:34" is one entry of any kind,
+even one that this node cannot read.
 """
 
 from collections.abc import Iterator
@@ -24,16 +22,16 @@ from node.store import outcome_table, said_table
 
 
 class Subject(NamedTuple):
-    """An entry that is to be proven. what: in words."""
+    """The position of a ledger entry to prove. what: its description."""
 
     position: int
     what: str
 
 
 def subjects(view: View, asked: str, ring: KeyRing | None) -> list[Subject]:
-    """The entries that `asked` names. ring: to find attestations; None to leave them out.
+    """Find the ledger entries that the query `asked` names. ring: keys for finding attestations, or None.
 
-    Raises NotFoundError where nothing is called so, or nothing of it is on the ledger.
+    Raises NotFoundError if nothing matches, or none of it is on the ledger.
     """
     asked = as_text(asked)
     kind, _, number = asked.partition(":")

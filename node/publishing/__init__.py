@@ -1,8 +1,8 @@
-"""From the outbox to the ledger: two blocks at most are in flight, until this node has read them back.
+"""Publish the outbox to the ledger, with at most two blocks unconfirmed (not yet read back).
 
-outbox      what waits, encrypted when its block is made
-flights     blocks made of it, and the key that signs them
-under_way   where the store keeps those that are in flight
-publisher   publishes them until the ledger has them
-origins     tells this node alone, in its blocks, from whom their messages came
+outbox      the queue of entries, encrypted when their block is built
+flights     builds and signs blocks from the outbox
+under_way   stores the unconfirmed blocks
+publisher   publishes blocks until the ledger has them
+origins     records in each block, for this node only, which clients sent its messages
 """

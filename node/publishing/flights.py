@@ -1,16 +1,11 @@
-"""Blocks made of what waits in the outbox, on disk before they are published.
+"""Build and sign blocks from the outbox, and store them before they are published.
 
-    Flights.under_way(connection) -> (Flight, ...)  all that are under way, in order, or a new one
-    Flights.another(connection) -> Flight | None    one more
-    BlockKey                                        the key that an SP signs its blocks and checkpoints with
+At most two blocks are unconfirmed. The second is built while nodes still process the first, so that they need
+not wait. An entry that changes who can read or sign must be read back before anything follows it.
 
-Two are under way at most. The second is made while nodes still decide what the first says, so that they need
-not wait for it. What changes who can read or sign has to be read back before anything follows it.
-
-A key is replaced while the node runs. The next one is made in a folder of its own beside the one in use; the
-members vote for it; and from the entry after the act on, the node that has both signs with the next one.
-Members take one block with the former key after the act for what was under way, so until then there is no
-second one.
+The signing key can be replaced while the node runs. The next key is created in a folder beside the current
+one, the members vote for it, and the node signs with it from the entry after that governance act. Members
+accept one more block with the former key, so no second block is built during a key change.
 """
 
 import sqlite3
@@ -33,7 +28,7 @@ WORTH_A_SECOND: Final = ENTRIES_PER_BLOCK_MAX  # rows of the outbox: small block
 
 
 class BlockKey:
-    """owned: the signing keys that this node has. Used by the writer's thread alone, as the register is."""
+    """Selects this service provider's current signing key from those `owned`. Writer thread only."""
 
     def __init__(self, sp: str, register: Register, owned: Sequence[Ed25519PrivateKey]) -> None:
         self._sp = sp
@@ -41,13 +36,13 @@ class BlockKey:
         self._owned = {signing_text(key.public_key()): key for key in owned}
 
     def now(self) -> Ed25519PrivateKey | None:
-        """The key to sign with; None where this SP is no member, or the members know it by another key."""
+        """Return the signing key; None if this provider is no member or lacks its registered key."""
         member = next((m for m in self._register.now.members if m.sp == self._sp), None)
         return self._owned.get(member.signing_key) if member is not None else None
 
     @property
     def is_to_change(self) -> bool:
-        """Whether this node has a key that the members are still to vote for, or some have voted for one."""
+        """Whether this node holds a key that awaits the members' vote, or such a vote is open."""
         pending = (act for act, _ in self._register.pending.values())
         return not self._owned.keys() <= set(self._register.past_keys(self._sp)) or any(
             isinstance(act, ReplaceMemberKey) and act.sp == self._sp for act in pending
@@ -56,7 +51,7 @@ class BlockKey:
 
 @dataclass(frozen=True, slots=True)
 class Flight:
-    """A block under way. seq: its number among this SP's blocks. is_followed: see Selected."""
+    """A signed block not yet read back from the ledger. is_followed: another may be built meanwhile."""
 
     seq: int
     block: bytes
@@ -64,7 +59,7 @@ class Flight:
 
 
 class Flights:
-    """Makes blocks of what is in the outbox. Used by the writer's thread alone. clock: gives their time."""
+    """Builds signed blocks from the outbox, timed by `clock`. Writer thread only."""
 
     def __init__(self, network: bytes, key: BlockKey, outbox: Outbox, clock: Clock = machine_clock) -> None:
         self.sp = outbox.sp
@@ -75,10 +70,10 @@ class Flights:
         self._last: Flight | None = None
 
     def under_way(self, connection: sqlite3.Connection) -> tuple[Flight, ...]:
-        """The blocks under way, or a new one; none where nothing waits, or this SP is no member.
+        """Return the unconfirmed blocks, or a new one; none if idle or this provider is no member.
 
-        One under way is signed anew where the key has been replaced since: the old signature cannot count
-        any more, and had it counted before, the block would not be under way.
+        A block is signed again if the key has been replaced: the old signature can no longer count, and had
+        it counted before, the block would be confirmed.
         """
         key = self._key.now()
         if key is None:
@@ -94,7 +89,7 @@ class Flights:
         return tuple(found)
 
     def another(self, connection: sqlite3.Connection) -> Flight | None:
-        """One more block; None where nothing waits for it, or it has to wait itself."""
+        """Build and store one more block; None if nothing is queued or the block has to wait."""
         key, before = self._key.now(), under_way(connection)
         if key is None or (before and not self._is_followed(connection, before)):
             return None
@@ -123,7 +118,7 @@ class Flights:
 
 
 def is_worth_a_second(connection: sqlite3.Connection) -> bool:
-    """Whether one block is under way and another can be filled: by the rows' numbers, unread."""
+    """Return whether one block is unconfirmed and, going by row ids, the outbox can fill another."""
     before = under_way(connection)
     if len(before) != 1 or not before[0].rows:
         return False

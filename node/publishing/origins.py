@@ -1,4 +1,4 @@
-"""From whom a block's messages came: it tells this node alone, which reads it where its store was lost."""
+"""Record in each block which clients sent its messages, so that this node can recover a lost store."""
 
 import datetime
 import sqlite3
@@ -14,7 +14,7 @@ BYTES_MAX = 256 * 1024  # beside the largest message there is room for it in a b
 
 
 class Carried(NamedTuple):
-    """A submission in a block. day: of the secret that it is sealed with."""
+    """A submission in a block, with its parties. day: of the secret that encrypts it."""
 
     sender: str
     broker: str
@@ -24,15 +24,16 @@ class Carried(NamedTuple):
 
 
 class Origins:
-    """Used by the writer's thread alone."""
+    """Writes and reads the encrypted entries that name a block's sending clients. Writer thread only."""
 
     def __init__(self, boxes: OwnBoxes) -> None:
         self._boxes = boxes
 
     def entries(self, connection: sqlite3.Connection, carried: Iterable[Carried]) -> list[bytes]:
-        """What tells from whom submissions came: an entry, but around midnight, and none for the node's own.
+        """Return entries naming the clients behind these submissions: one per day, none if no client.
 
-        As many boxes as there are secrets in use: they tell others no more of who speaks than these do.
+        There is one encrypted box per secret in use, so they reveal no more about senders than the secrets
+        do.
         """
         alike: dict[tuple[str, str, str, datetime.date], list[bytes]] = {}
         for one in carried:
@@ -49,7 +50,7 @@ class Origins:
         return []
 
     def learn(self, connection: sqlite3.Connection, block: Block) -> None:
-        """Keep what an own block tells."""
+        """Store the senders recorded in one of this node's own blocks."""
         for raw in block.entries:
             if raw[1:2] != bytes([EntryKind.ORIGIN]):
                 continue

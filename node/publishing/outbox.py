@@ -1,12 +1,10 @@
-"""What waits for its place in the ledger. It is sealed when its block is made, with the secret then in force.
+"""The queue of entries that wait for the ledger, encrypted with the current secret when a block is built.
 
-    queue_public, queue_submission, queue_beside, queue_attestation       Outbox.next_entries
+A relationship's first message of the day waits until its day secret is on the ledger; of two secrets, both
+sides use the first. Other senders carry on meanwhile. Attestations jump the queue, or at a peak no result
+would be released until all earlier messages were on the ledger.
 
-The first message of a relationship's day waits until the secret for it is ordered: whichever of two is first
-in order is used by both sides. Meanwhile what others say goes on. Attestations overtake what waits: else in a
-rush no result would be released until all messages before it were on the ledger.
-
-What this node has sealed itself need not be read again when it comes back from the ledger: OwnSubmissions.
+OwnSubmissions saves parsing this node's own submissions again when they come back from the ledger.
 """
 
 import datetime
@@ -39,9 +37,9 @@ _ATTESTATIONS = f"{_ROWS} WHERE kind = 'attestation' ORDER BY id LIMIT ?"
 
 @dataclass(frozen=True, slots=True)
 class Selected:
-    """The entries of the next block. ids: of the outbox's rows among them, in the block's order.
+    """The entries selected for the next block.
 
-    is_followed: whether another block can be made before this one is read back.
+    ids: their outbox rows, in order. is_followed: another block may be built before this one is read back.
     """
 
     entries: tuple[bytes, ...]
@@ -69,7 +67,7 @@ class _Sealed(NamedTuple):
 
 
 class Outbox:
-    """Makes entries of what waits. today: the business day, now. Used by the writer's thread alone."""
+    """Turns queued rows into ledger entries. today: gives the business day. Writer thread only."""
 
     def __init__(
         self, sp: str, secrets: DaySecrets, today: Callable[[], datetime.date], origins: Origins
@@ -80,7 +78,7 @@ class Outbox:
         self._origins = origins
 
     def next_entries(self, connection: sqlite3.Connection, but: Collection[int] = ()) -> Selected | None:
-        """What the next block holds; None where nothing waits that can go. but: rows that are under way."""
+        """Select the next block's entries; None if none is ready. but: rows already in a block."""
         day, sealed = self._today(), list[_Sealed]()
         missing, held = dict[Relationship, None](), set[str]()
         for row in _waiting(connection):
@@ -148,7 +146,7 @@ def _waiting(connection: sqlite3.Connection) -> Iterator[_Row]:
 
 
 def queue_public(connection: sqlite3.Connection, entry: Entry) -> None:
-    """Queue what everybody may read, or what is sealed already."""
+    """Queue a ledger entry that is public or already encrypted."""
     kind = "act" if isinstance(entry, ActEntry) else "public"
     connection.execute(
         "INSERT INTO outbox (kind, body, sender) VALUES (?, ?, '')", (kind, encode_entry(entry))
@@ -156,13 +154,13 @@ def queue_public(connection: sqlite3.Connection, entry: Entry) -> None:
 
 
 def is_queued(connection: sqlite3.Connection, entry: Entry) -> bool:
-    """Whether a public entry waits already."""
+    """Return whether a public entry is already in the outbox."""
     body = encode_entry(entry)
     return bool(each(connection, "SELECT 1 FROM outbox WHERE sender = '' AND body = ? LIMIT 1", body))
 
 
 def has_more_than(connection: sqlite3.Connection, sender: str, count: int) -> bool:
-    """Return whether more than `count` rows of an institution wait."""
+    """Return whether an institution has more than `count` rows in the outbox."""
     return bool(each(connection, "SELECT 1 FROM outbox WHERE sender = ? LIMIT 1 OFFSET ?", sender, count))
 
 
@@ -179,16 +177,16 @@ def queue_submission(
 def queue_beside(
     connection: sqlite3.Connection, kind: str, content: bytes, sender: str, broker: str, investor: str
 ) -> None:
-    """Queue what people of `sender` say beside submissions (node.casework): a "word" or a "deed".
+    """Queue a trade note (kind "word") or a user action (kind "deed") of `sender` for the ledger.
 
-    broker, investor: who can read it; twice the sender where its own SPs alone can.
+    broker, investor: who can read it; both are the sender if only its own providers may.
     """
     query = "INSERT INTO outbox (kind, body, sender, broker, investor) VALUES (?, ?, ?, ?, ?)"
     connection.execute(query, (kind, content, sender, broker, investor))
 
 
 def queue_custodian(connection: sqlite3.Connection, sender: str, content: bytes) -> None:
-    """Queue what the custodian of `sender` has answered: its SPs alone can read it (node.settlement)."""
+    """Queue a custodian's response to `sender`, readable only by that institution's providers."""
     connection.execute(
         "INSERT INTO outbox (kind, body, sender, broker, investor) VALUES ('custodian', ?1, ?2, ?2, ?2)",
         (content, sender),
@@ -205,26 +203,26 @@ def queue_attestation(
 
 
 def canonical_form(submission: Submission) -> tuple[bytes, tuple[str, ...]]:
-    """The canonical bytes of a submission, and the digests of its messages."""
+    """Return a submission's canonical bytes and the digests of its messages."""
     messages = [canonical_bytes(message) for message in submission.messages]
     rest = canonical_bytes(submission, "messages")
     return b'{"messages":[%b],%b' % (b",".join(messages), rest[1:]), tuple(map(digest_of_bytes, messages))
 
 
 class OwnSubmissions:
-    """By their bytes, so that whatever differs in one byte is read. Used by the writer's thread alone."""
+    """Cache of this node's parsed submissions, keyed by their exact bytes. Writer thread only."""
 
     def __init__(self) -> None:
         self._kept: dict[bytes, ReadSubmission] = {}
 
     def keep(self, plaintext: bytes, submission: Submission, digests: Sequence[str]) -> None:
-        """Keep what was put into the outbox."""
+        """Cache a submission that was put into the outbox, evicting the oldest beyond KEPT_MAX."""
         self._kept[plaintext] = ReadSubmission(submission, tuple(digests))
         if len(self._kept) > KEPT_MAX:
             del self._kept[next(iter(self._kept))]
 
     def take(self, plaintext: bytes) -> ReadSubmission | None:
-        """What was written so, once."""
+        """Remove and return the cached submission with exactly these bytes, or None."""
         return self._kept.pop(plaintext, None)
 
 
@@ -242,7 +240,7 @@ def remove_published_by(connection: sqlite3.Connection, sp: str) -> None:
 
 
 def remove_with_keys(connection: sqlite3.Connection, key_ids: Collection[bytes]) -> None:
-    """Remove the attestations that would be sealed with these day secrets, also from blocks under way."""
+    """Remove the attestations queued under these day secrets, also from unconfirmed blocks' row lists."""
     take_off(connection, key_ids)
     connection.executemany("DELETE FROM outbox WHERE key_id = ?", [(key_id,) for key_id in key_ids])
 

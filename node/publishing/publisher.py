@@ -1,17 +1,12 @@
-"""From the outbox to the ledger: blocks are published until this node has read them back.
+"""Publish blocks to the ledger until this node has read them back.
 
-    Publisher       publishes what node.publishing.flights has made
-    OwnBlocks       what of the ledger this node has published itself
-    Landings        tells the publisher which blocks have been read back
+A block and its number are on disk before it is first published, so every retry sends the same bytes. Each
+block is on the ledger before the next is published. Its rows leave the outbox in the transaction that
+archives it (node.replica.replica); the next block is built in that transaction, so one fsync covers both.
 
-A block and its number are on disk before it is first published, so that whatever happens the same bytes are
-published again, and one after the other: each is in order before the next is published. It leaves the outbox
-in the transaction that archives it (node.replica.replica), and where more waits, another one is made in that
-transaction: one fsync holds both.
-
-An own block that this store did not make stops the node: another node runs with its key, or the store is an
-old copy. A store that was restored is one on purpose: what its predecessor published is taken as its own, up
-to where the ledger stood when the restored node came back.
+A block with this node's signature that this store did not build stops the node: another node runs with its
+key, or the store is an old copy. A restored store is an old copy on purpose, and adopts its predecessor's
+blocks up to where the ledger stood when the restored node started.
 """
 
 import asyncio
@@ -48,16 +43,16 @@ log = structlog.get_logger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Landed:
-    """Own blocks that this node has read back, up to `seq`. following: one that was made meanwhile."""
+    """Notice that own blocks up to `seq` were read back. following: a block built meanwhile."""
 
     seq: int
     following: Flight | None
 
 
 class Landings:
-    """Tells the publisher that blocks are in the archive. Used in the event loop alone.
+    """Notifies the publisher that its blocks are archived. Event loop only.
 
-    last: the number of the last one. news: set whenever there is another.
+    last: the number of the last archived block. news: set whenever another is archived.
     """
 
     def __init__(self) -> None:
@@ -66,14 +61,14 @@ class Landings:
         self._made = list[Flight]()
 
     def tell(self, landed: Landed) -> None:
-        """Tell of a block once the transaction that archives it is on disk."""
+        """Report an archived block, once the transaction that archives it is on disk."""
         self.last = landed.seq
         if landed.following is not None:
             self._made.append(landed.following)
         self.news.set()
 
     def left_of(self, flights: Sequence[Flight]) -> tuple[Flight, ...]:
-        """Which of these are still under way, with those that were made meanwhile."""
+        """Return the given blocks that are still unconfirmed, plus any built meanwhile."""
         # What the publisher knows comes last: it may have been signed anew since it was made.
         known = {flight.seq: flight for flight in (*self._made, *flights) if flight.seq > self.last}
         self._made.clear()
@@ -81,7 +76,7 @@ class Landings:
 
 
 class ForeignBlockError(YakujoError):
-    """A block with this node's signature that this node did not make: it stops rather than go on in doubt."""
+    """The ledger has a block with this node's signature that this store did not build; the node stops."""
 
     exit_code = STOPPED
 
@@ -90,7 +85,7 @@ MakeFlight = Callable[[sqlite3.Connection], Flight | None]
 
 
 class OwnBlocks:
-    """Used by the writer's thread alone, but for `follow_with`."""
+    """Handles this node's own blocks as they are read back. Writer thread only, except `follow_with`."""
 
     def __init__(self, sp: str) -> None:
         self._sp = sp
@@ -106,22 +101,22 @@ class OwnBlocks:
 
     @property
     def is_restoring(self) -> bool:
-        """Whether what is read now was read by a predecessor before."""
+        """Whether a restored node is still replaying blocks that its predecessor had read."""
         return self._is_restoring
 
     def read_origins(self, origins: Origins, today: int) -> None:
-        """From now on, keep what a predecessor's blocks tell of who has sent their messages.
+        """From now on, recover the sending clients recorded in a predecessor's blocks.
 
         today: when the business day began, in microseconds since 1970.
         """
         self._origins, self._today = origins, today
 
     def begin(self, connection: sqlite3.Connection) -> None:
-        """Take up where the store is."""
+        """Load from the store whether a restore is in progress."""
         self._is_restoring = setting(connection, RESTORING) is not None
 
     def is_live(self, connection: sqlite3.Connection) -> None:
-        """All that a predecessor has published is read: what of it still lay in the outbox is done."""
+        """End a restore, if any: drop what was published, and requeue lost messages and deliveries."""
         if self._is_restoring:
             remove_published_by(connection, self._sp)
             read_lost_again(connection)
@@ -131,7 +126,7 @@ class OwnBlocks:
         self._is_restoring = False
 
     def landed(self, connection: sqlite3.Connection, block: Block, raw: bytes) -> None:
-        """Take what a block of the ledger holds out of the outbox, if it is an own one."""
+        """Remove an own block's rows from the outbox. Raises ForeignBlockError if it was not built here."""
         if block.sp != self._sp:
             return
         if self._is_restoring and self._origins is not None:
@@ -156,10 +151,10 @@ class OwnBlocks:
             )
 
     def follow(self, connection: sqlite3.Connection, *, make: bool) -> Landed | None:
-        """What was under way and has landed in this transaction, and what was made in it; else None.
+        """Return a receipt for the own blocks read back in this transaction, or None.
 
-        make: whether to make another block now. To be asked last, once all is applied: that block rests on
-        it, and holds what was queued by it.
+        make: also build the next block. Call this last, once all is applied: that block depends on the new
+        state and holds what was queued by it.
         """
         seq, self._landed = self._landed, None
         if seq is None:
@@ -168,7 +163,7 @@ class OwnBlocks:
 
 
 class LedgerReader(Protocol):
-    """What reads the ledger at this node: node.replica.replica.Replica says what each member is."""
+    """The part of node.replica.replica.Replica that the publisher uses; its members are described there."""
 
     caught_up: asyncio.Event
     reached: int
@@ -177,9 +172,9 @@ class LedgerReader(Protocol):
 
 
 class Publisher:
-    """Publishes what is in the outbox, once the replica has caught up.
+    """Publishes the outbox to the ledger, once the replica has caught up.
 
-    changed: set when there may be something new in it.
+    changed: set when the outbox may have new rows.
     """
 
     def __init__(

@@ -1,6 +1,6 @@
-"""Where the store keeps the blocks that are under way: two at most, each in a table that has room for one.
+"""Store the blocks not yet read back from the ledger: at most two, each in a one-row table.
 
-Which of the two tables has the first one is chance: `seq` tells. Used by the writer's thread alone.
+Either table may hold the earlier block; `seq` gives the order. Writer thread only.
 """
 
 import json
@@ -20,36 +20,36 @@ _IN_ORDER: Final = " UNION ALL ".join(f"SELECT seq, {{0}} FROM {table}" for tabl
 
 
 class UnderWay(NamedTuple):
-    """A block under way. seq: its number among this SP's blocks. rows: of the outbox, that it holds."""
+    """An unconfirmed block's number among this provider's blocks, and the outbox rows that it holds."""
 
     seq: int
     rows: tuple[int, ...]
 
 
 def under_way(connection: sqlite3.Connection) -> list[UnderWay]:
-    """What is under way, in order."""
+    """Return the number and outbox rows of each unconfirmed block, in order."""
     return [UnderWay(seq, tuple(json.loads(ids))) for seq, ids in each(connection, _IN_ORDER.format("ids"))]
 
 
 def blocks_under_way(connection: sqlite3.Connection) -> list[tuple[int, bytes]]:
-    """The number and the bytes of each, in order."""
+    """Return the number and bytes of each unconfirmed block, in order."""
     return each(connection, _IN_ORDER.format("block"))
 
 
 def keep(connection: sqlite3.Connection, seq: int, rows: Sequence[int], block: bytes) -> None:
-    """Keep a block before it is published."""
+    """Store a block as unconfirmed before it is published."""
     table = next(table for table in TABLES if not each(connection, f"SELECT 1 FROM {table}"))  # noqa: S608 - our own words
     connection.execute(f"INSERT INTO {table} VALUES (1, ?, ?, ?)", (seq, json.dumps(rows), block))  # noqa: S608 - as above
 
 
 def sign_anew(connection: sqlite3.Connection, seq: int, block: bytes) -> None:
-    """Keep a block under way as it is signed from now on."""
+    """Replace an unconfirmed block's bytes after it was signed with a new key."""
     for table in TABLES:
         connection.execute(f"UPDATE {table} SET block = ? WHERE seq = ?", (block, seq))  # noqa: S608 - our own words
 
 
 def land(connection: sqlite3.Connection, seq: int, block: bytes) -> tuple[int, ...] | None:
-    """Forget a block that was read back; the rows of the outbox that it held, None if it was another's."""
+    """Delete a block that was read back and return its outbox rows; None if it is not stored here."""
     for table in TABLES:
         query = f"DELETE FROM {table} WHERE seq = ? AND block = ? RETURNING ids"  # noqa: S608 - our own words
         if found := each(connection, query, seq, block):
@@ -58,9 +58,9 @@ def land(connection: sqlite3.Connection, seq: int, block: bytes) -> tuple[int, .
 
 
 def forget_used(connection: sqlite3.Connection, last: int) -> None:
-    """Forget blocks whose numbers others have: the last block on the ledger is `last`.
+    """Delete unconfirmed blocks numbered up to `last`, this provider's last block on the ledger.
 
-    Also one that would not follow it, as where a damaged store has lost the one between.
+    Later blocks are also deleted if they would leave a gap, as after damage to the store.
     """
     left = [one.seq for one in under_way(connection) if one.seq > last]
     is_next = bool(left) and left[0] == last + 1
@@ -69,7 +69,7 @@ def forget_used(connection: sqlite3.Connection, last: int) -> None:
 
 
 def take_off(connection: sqlite3.Connection, key_ids: Collection[bytes]) -> None:
-    """Have what is under way hold no rows that are about to be deleted: others may get their numbers."""
+    """Remove these secrets' outbox rows from unconfirmed blocks' lists, as row ids may be reused."""
     gone = {row for key_id in key_ids for row in _rows_of(connection, key_id)}
     for one in under_way(connection):
         if not gone.isdisjoint(one.rows):

@@ -1,8 +1,5 @@
-"""After damage or loss: a node's store is restored, the ledger's stream rebuilt from the members' archives.
+"""Recovery after damage or loss: restore a node's store, or rebuild the ledger's stream from archives.
 
-restore, salvage               a new store in place of a damaged one, with what can still be read of that
-rebuild                        a new stream (a "generation"), agreed on by more than half of the members
-generation, ballot, archive    what they sign, once each, and how far each member's archive goes
-refilling                      at a node's start, the stream is filled, or checked, from the archives
-relocation                     a copy of the stream moves to another member's server
+`restore` and `salvage` replace a damaged store. `rebuild` has a majority of members sign a new stream, called
+a generation, which nodes refill at start. `relocation` moves a replica to another member's server.
 """

@@ -1,10 +1,7 @@
-"""A node's whole archive, read from its first block to its last, and compared with what members have signed.
+"""Verify a node's whole block archive, and compare it with a statement that members have signed.
 
-    read_archive(connection) -> Archive
-    check_begins_with(own, proposed, at_once=...)     whether a generation begins with it
-
-Everything is made anew of the blocks themselves: digests, contiguity, the tree and its root. What the node
-has noted beside them must be the same.
+Digests, contiguity, the Merkle tree and its root are recomputed from the blocks, and must equal the values
+that the node has stored.
 """
 
 import base64
@@ -32,15 +29,15 @@ LEAVES_AT_ONCE = 10_000
 
 
 class ArchiveDamagedError(Exception):
-    """The archive is not what was archived; the text says where."""
+    """The block archive fails verification. The message says where."""
 
 
 @dataclass(frozen=True, slots=True)
 class Archive:
-    """What an archive comes to.
+    """A verified archive's summary. sequence: of its last block. size: the number of entries.
 
-    sequence: of its last block. size: entries. root: of the tree over them. blocks: SHA-256 over the SHA-256
-    of each block. Both hexadecimal. acts: the blocks with votes on who is a member, base64, in order.
+    root: their Merkle root. blocks: SHA-256 over each block's SHA-256. Both are hexadecimal. acts: the blocks
+    with membership votes, in base64, in order.
     """
 
     sequence: int
@@ -51,7 +48,7 @@ class Archive:
 
 
 def read_archive(connection: sqlite3.Connection) -> Archive:
-    """Read it all. Raises ArchiveDamagedError, sqlite3.Error."""
+    """Read and verify the whole archive, and summarise it. Raises ArchiveDamagedError, sqlite3.Error."""
     with closing(memory_tree()) as tree:
         sequence, size, blocks = _read_blocks(connection, tree)
         found = root(tree, size)
@@ -109,7 +106,7 @@ def _stored_root(connection: sqlite3.Connection, size: int) -> bytes:
 
 
 def _acts(connection: sqlite3.Connection) -> tuple[str, ...]:
-    """The blocks in which votes stand that did not fail at once, each once."""
+    """Return, once each, the blocks with membership votes that were not rejected outright."""
     found: dict[int, str] = {}
     for position, act in each(
         connection, "SELECT position, act FROM act WHERE fault IS NULL ORDER BY position"
@@ -138,7 +135,7 @@ class LongerArchiveError(GenerationError):
 
 
 class OtherLedgerError(GenerationError):
-    """This node's archive is not what the statement says."""
+    """This node's archive and a generation's statement describe different ledgers."""
 
     def __init__(self, own: Archive) -> None:
         super().__init__(
@@ -149,7 +146,7 @@ class OtherLedgerError(GenerationError):
 
 
 class NotComparedError(GenerationError):
-    """This node's archive is shorter, and the file has no path from where it ends."""
+    """This node's archive is shorter than the statement, which has no consistency proof for its size."""
 
     def __init__(self, own: Archive) -> None:
         super().__init__(
@@ -159,10 +156,10 @@ class NotComparedError(GenerationError):
 
 
 def check_begins_with(own: Archive, proposed: Generation, *, at_once: bool) -> None:
-    """Raise one of the errors above unless the ledger of the statement begins with `own`.
+    """Raise a GenerationError unless the proposed generation's ledger begins with the archive `own`.
 
-    at_once: also where a shorter archive cannot be compared yet; else that is left to the node's start, which
-    compares every block (node.recovery.refilling).
+    at_once: also raise if a shorter archive cannot be compared yet. Otherwise that is left to the node's
+    start, which compares every block (node.recovery.refilling).
     """
     said = proposed.statement
     if own.sequence > said.sequence:

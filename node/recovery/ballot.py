@@ -1,7 +1,7 @@
-"""What this member has signed last of all statements of generations, so that it never signs two for one.
+"""Record the last generation statement that this member signed, so that it never signs two for one.
 
 Two statements for one generation, each with a majority, could lead to two ledgers. So a member signs at most
-one for each, and none for an earlier generation than its last. Numbers may be left out.
+one for each, and none for a generation before its last. Numbers may be skipped.
 """
 
 import tomllib
@@ -17,7 +17,7 @@ BALLOT_FILE = "generation.signed.toml"  # beside the network file
 
 
 class Ballot(BaseModel):
-    """The last statement that was signed: its digest, empty for one that was refused."""
+    """The last generation that this member voted on. statement: the signed digest; empty if rejected."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -26,7 +26,7 @@ class Ballot(BaseModel):
 
 
 def read_ballot(network_file: Path) -> Ballot:
-    """What was signed last. Raises GenerationError where the file is damaged."""
+    """Read this member's last vote on a generation. Raises GenerationError if the file is damaged."""
     path = network_file.with_name(BALLOT_FILE)
     if not path.exists():
         return Ballot()
@@ -37,14 +37,14 @@ def read_ballot(network_file: Path) -> Ballot:
 
 
 def keep_ballot(network_file: Path, statement: Statement, *, refused: bool = False) -> None:
-    """Note what is about to be signed, on disk when this returns, or what never will be."""
+    """Durably record a statement that this member is about to sign, or has rejected."""
     ballot = Ballot(generation=statement.generation, statement="" if refused else statement.digest)
     tree = ballot.model_dump()
     write_private(network_file.with_name(BALLOT_FILE), tomli_w.dumps(tree).encode())
 
 
 def check_free(ballot: Ballot, statement: Statement) -> None:
-    """Raise GenerationError where signing this would break the rule. The same one may be signed again."""
+    """Raise GenerationError if the member voted on this or a later generation. Re-signing is allowed."""
     is_same = (ballot.generation, ballot.statement) == (statement.generation, statement.digest)
     if statement.generation <= ballot.generation and not is_same:
         raise GenerationError(
@@ -55,7 +55,7 @@ def check_free(ballot: Ballot, statement: Statement) -> None:
 
 
 def first_free(ballot: Ballot, statement: Statement) -> Statement:
-    """`statement`, for the first generation from its own on that this member may still sign it for."""
+    """Return the statement for the first generation, from its own on, that this member may still sign."""
     later = statement.model_copy(update={"generation": max(statement.generation, ballot.generation)})
     if later.generation > ballot.generation or later.digest == ballot.statement:
         return later

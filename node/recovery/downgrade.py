@@ -1,8 +1,6 @@
-"""The store made fit for an earlier release: what no ledger holds, in the tables of the first one.
+"""Convert the store for an earlier release: keep what the ledger lacks, in the first release's tables.
 
-    downgrade(data_folder)
-
-`yakujo restore` of any release takes such a store, keeps all of it, and gets the rest from the ledger.
+`yakujo restore` of any release accepts such a store, keeps all of it, and gets the rest from the ledger.
 """
 
 import sqlite3
@@ -21,7 +19,7 @@ from node.store.store import STORE_FILE, StoreError, read_store
 from node.store.turn import Turn
 
 KEPT: Final = ("setting", "raw", "submission", "part", "outbox", "flight", "delivery", "unwritten")
-"""Tables of the first release. It has one block under way: `yakujo restore` reads what became of a second."""
+"""The first release's tables. It has one unconfirmed block; `yakujo restore` resolves a second."""
 ADDED: Final = {
     "raw": ("sealed_key",),
     "submission": ("fate", "reference"),
@@ -42,9 +40,9 @@ _DEALT_WITH = """
 
 
 def downgrade(data_folder: Path) -> Path:
-    """Put a store for earlier releases in the place of the node's; the folder in which that one is kept.
+    """Replace the store by one for earlier releases, and return the folder that keeps the old one.
 
-    Raises SettingsError while the node runs, and StoreError; the store is as it was then.
+    Raises SettingsError while the node runs, and StoreError; the store is then unchanged.
     """
     with alone(data_folder), Turn(data_folder):
         store, new = data_folder / STORE_FILE, data_folder / NEW_FILE

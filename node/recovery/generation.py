@@ -1,14 +1,11 @@
-"""Generations of the ledger's stream, and what the members sign to begin a new one.
+"""Generations of the ledger's stream, and the statement that members sign to start a new one.
 
-    read_generation(path) -> Generation             generation_in(network_file, network) -> Generation | None
-    signed_by(generation, sp, key) -> Generation    signers(generation, network) -> names of those who signed
+The stream is only a transport. If most servers lose it, the members create a new one and fill it from their
+archives (node.recovery.rebuild, node.recovery.refilling). The ledger keeps its blocks, sequences and tree.
 
-The engine's stream is a means of transport: where most servers have lost it, the members put a new one in its
-place and fill it from their archives (node.recovery.rebuild, node.recovery.refilling). The ledger itself does
-not change by it: same blocks, same sequences, same tree. So nothing about a generation stands on the ledger,
-where an entry could only repeat what every node must know before it reads its first one; it stands in a file
-that every node has beside its network file, signed by more than half of those who were members at its last
-block. Without that file a node is in generation 1.
+A generation is not recorded on the ledger, because a node must know it before reading the first entry. It is
+a file beside the network file, signed by more than half of the members as of its last block. Without that
+file a node is in generation 1.
 """
 
 import base64
@@ -39,20 +36,21 @@ Count = Annotated[int, Field(ge=0, lt=2**63)]
 
 
 class GenerationError(SettingsError):
-    """A generation cannot be proposed, signed or entered like this; the message says why and what to do."""
+    """A generation cannot be proposed, signed or adopted. The message says why and what to do."""
 
 
 class _Part(BaseModel):
-    """Base of what stands in the file: closed, unchangeable."""
+    """Base of the file's models: immutable, and without unknown fields."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
 
 class Statement(_Part):
-    """What is signed: the stream of this generation begins with these blocks.
+    """The statement that members sign: a generation's stream begins with these blocks.
 
-    network: its id. sequence: of the last block. size: entries. root: of the tree over them. blocks: SHA-256
-    over the SHA-256 of each block, 32 bytes each, in order, also of those that were passed over. Hexadecimal.
+    network: its id. sequence: of the last block. size: the number of entries. root: their Merkle root.
+    blocks: SHA-256 over each block's 32-byte SHA-256, in order, including skipped blocks. Hashes are
+    hexadecimal.
     """
 
     network: Hash
@@ -64,35 +62,35 @@ class Statement(_Part):
 
     @property
     def text(self) -> str:
-        """The canonical text; nothing else that a member signs begins like it."""
+        """The canonical text to sign. Nothing else that a member signs has its prefix."""
         lines = (f"{name} {getattr(self, name)}\n" for name in type(self).model_fields)
         return "yakujo statement of a generation 1\n" + "".join(lines)
 
     @property
     def digest(self) -> str:
-        """SHA-256 of the text, hexadecimal: the name of this statement."""
+        """The hexadecimal SHA-256 of the text, which identifies the statement."""
         return hashlib.sha256(self.text.encode()).hexdigest()
 
 
 class Signature(_Part):
-    """A member's word for the statement: Ed25519 by the key that signs its blocks, base64."""
+    """A member's Ed25519 signature of a generation's statement, by its block-signing key, in base64."""
 
     sp: SpName
     signature: str
 
 
 class Consistency(_Part):
-    """The path which shows that the tree begins with that of `size` entries (node.ledger.tree.consistent)."""
+    """A Merkle proof that the tree extends the tree of `size` entries (node.ledger.tree.consistent)."""
 
     size: Count
     hashes: tuple[Hash, ...]
 
 
 class Generation(_Part):
-    """A statement, and all that it takes to judge it.
+    """A generation's statement, its signatures, and the evidence needed to verify them.
 
-    acts: whole blocks, base64, in order: those by whose votes the members are others than the founders.
-    consistency: for archives that are shorter.
+    acts: the blocks whose votes changed the membership since the founding, in base64, in order. consistency:
+    proofs for shorter archives.
     """
 
     statement: Statement
@@ -102,12 +100,12 @@ class Generation(_Part):
 
 
 def generation_file(network_file: Path) -> Path:
-    """Where a node keeps what generation it is in."""
+    """Return the path of the file that records a node's generation."""
     return network_file.with_name(GENERATION_FILE)
 
 
 def generation_in(network_file: Path, network: Network) -> Generation | None:
-    """The generation that a node is in, None for the first. Raises GenerationError for a wrong file."""
+    """Load a node's generation and verify its majority; None for the first. Raises GenerationError."""
     path = generation_file(network_file)
     if not path.exists():
         return None
@@ -117,12 +115,12 @@ def generation_in(network_file: Path, network: Network) -> Generation | None:
 
 
 def in_generation(name: str, generation: Generation | None) -> str:
-    """What a stream or a cluster is called in a generation."""
+    """Return a stream's or cluster's name with the generation's number appended, if not the first."""
     return name if generation is None else f"{name}-{generation.statement.generation}"
 
 
 def read_generation(path: Path) -> Generation:
-    """The generation in `path`, its form checked and nothing else. Raises GenerationError."""
+    """Parse a generation file without verifying its signatures. Raises GenerationError."""
     tables = tables_in(path, GenerationError, FILE_BYTES_MAX)
     try:
         return Generation.model_validate(tables)
@@ -135,22 +133,22 @@ def read_generation(path: Path) -> Generation:
 
 
 def write_generation(path: Path, generation: Generation) -> None:
-    """Write it whole or not at all; on disk when this returns. Raises OSError."""
+    """Write a generation file atomically and durably. Raises OSError."""
     tree = generation.model_dump(mode="json", exclude_defaults=True)
     write_private(path, tomli_w.dumps(tree).encode())
 
 
 def signed_by(generation: Generation, sp: str, key: Ed25519PrivateKey) -> Generation:
-    """With the signature of `sp`, in place of an earlier one."""
+    """Return the generation with the signature of `sp`, replacing an earlier one."""
     made = base64.b64encode(key.sign(generation.statement.text.encode())).decode()
     kept = {one.sp: one for one in generation.signatures} | {sp: Signature(sp=sp, signature=made)}
     return generation.model_copy(update={"signatures": tuple(kept[name] for name in sorted(kept))})
 
 
 def members_at(generation: Generation, network: Network) -> dict[str, Ed25519PublicKey]:
-    """Who is a member at the statement's last block, by what the file holds, with their keys.
+    """Return the members and their keys as of the statement's last block, from the file's own acts.
 
-    Raises GenerationError where it holds blocks that members of their time have not made.
+    Raises GenerationError if the file holds blocks that were not signed by members of their time.
     """
     try:
         acts = [base64.b64decode(act, validate=True) for act in generation.acts]
@@ -163,9 +161,9 @@ def members_at(generation: Generation, network: Network) -> dict[str, Ed25519Pub
 
 
 def signers(generation: Generation, network: Network, source: Path) -> tuple[str, ...]:
-    """The members that have signed it. source: the file, for the message.
+    """Verify a generation's signatures, and return the signers. source: the file, for error messages.
 
-    Raises GenerationError where it is of another network or any signature is wrong.
+    Raises GenerationError if it belongs to another network or any signature is wrong.
     """
     if generation.statement.network != network.id.hex():
         raise GenerationError(
@@ -187,12 +185,12 @@ def signers(generation: Generation, network: Network, source: Path) -> tuple[str
 
 
 def needed(members: int) -> int:
-    """How many of so many members must sign: more than half."""
+    """Return how many of this many members must sign: more than half."""
     return members // 2 + 1
 
 
 def check_majority(generation: Generation, network: Network, source: Path) -> tuple[str, ...]:
-    """The members that have signed it. Raises GenerationError where those are too few, or see `signers`."""
+    """Return a generation's signers. Raises GenerationError if they are too few, or as `signers` does."""
     have = signers(generation, network, source)
     members = sorted(members_at(generation, network))
     if len(have) < needed(len(members)):

@@ -1,20 +1,17 @@
-"""A new generation of the ledger's stream, from the members' archives: what operators do, with nodes stopped.
+"""The steps of `yakujo rebuild`: start a new generation of the stream from the members' archives.
 
-    look(settings)              how far this node's archive goes, for the members to find the longest
-    propose(settings, file)     the statement, of this node's archive, with its signature
-    sign(settings, file)        adds this member's signature, where its own archive says the same
-    enter(settings, file)       takes the new generation: the old server's data is moved aside, never deleted
+With their nodes stopped, operators compare archives, and one proposes a statement from the longest. The
+others sign it if their archives agree, and all adopt it. The old server data is moved aside, never deleted.
 
-What the engine had acknowledged and the statement leaves out is not lost while its author has its store:
-
-- The block was still under way: its author publishes the same bytes under the same number again, behind what
-  was carried over. Its last number that counts is in every archive, so nothing can stand in between.
-- The author has read it back: then its archive is the longer one. It neither signs nor enters a statement
-  that ends before, but proposes itself.
-- The author's store is lost too: `yakujo restore` gets back what the archives hold, and what can be read of
-  the old outbox is published again. What is on no disk any more its clients must send again.
-- A longer archive was away, and the others have gone on without it: the sequences that only it has were
-  given to other blocks. It does not start like this; `yakujo restore` gives it the ledger that was agreed.
+An acknowledged block that the statement leaves out is not lost while its author has its store:
+- If the block was still unconfirmed, its author republishes the same bytes under the same number, after
+  the carried-over blocks. Its last valid number is in every archive, so nothing can come between.
+- If the author has read it back, its archive is the longer one. It neither signs nor adopts a shorter
+  statement, but proposes its own.
+- If the author's store is lost too, `yakujo restore` recovers what the archives hold, and republishes
+  what is readable of the old outbox. Clients must resend what is on no disk.
+- If a longer archive was offline and the others went on, its extra sequences now belong to other blocks.
+  That node does not start until `yakujo restore` gives it the agreed ledger.
 """
 
 import asyncio
@@ -70,7 +67,7 @@ SERVER_STOP_SECONDS = 20.0
 
 @dataclass(frozen=True, slots=True)
 class Looked:
-    """A node that does not run, and its whole archive. current: its generation, None for the first."""
+    """A stopped node with its verified archive. current: its generation; None for the first."""
 
     settings: NodeSettings
     network: Network
@@ -80,13 +77,13 @@ class Looked:
 
     @property
     def number(self) -> int:
-        """Of its generation."""
+        """The number of the node's generation."""
         return FIRST if self.current is None else self.current.statement.generation
 
 
 @dataclass(frozen=True, slots=True)
 class Entered:
-    """A generation that was taken. aside: where the server's old data is now; None where there was none."""
+    """A generation that a node has adopted. aside: where its server's old data was moved, if any."""
 
     generation: Generation
     aside: Path | None
@@ -94,9 +91,9 @@ class Entered:
 
 @contextmanager
 def looking(settings: NodeSettings) -> Iterator[Looked]:
-    """The node's archive, looked over as at a start and then read whole; the node cannot start meanwhile.
+    """Lock a stopped node, check its store as at start, and verify its whole archive.
 
-    Raises SettingsError while it runs, StoreError and GenerationError where its store or archive is damaged.
+    Raises SettingsError while it runs, and StoreError or GenerationError for a damaged store or archive.
     """
     network = load_network(settings.network_file)
     current = generation_in(settings.network_file, network)
@@ -113,7 +110,7 @@ def looking(settings: NodeSettings) -> Iterator[Looked]:
 
 
 def look(settings: NodeSettings) -> tuple[int, Archive]:
-    """The generation that a node is in, and its archive. Raises what `looking` raises."""
+    """Return a stopped node's generation number and archive summary. Raises as `looking` does."""
     with looking(settings) as node:
         return node.number, node.archive
 
@@ -121,10 +118,10 @@ def look(settings: NodeSettings) -> tuple[int, Archive]:
 def propose(
     settings: NodeSettings, file: Path, sizes: Sequence[int] = (), number: int | None = None
 ) -> Generation:
-    """Write the statement of this node's archive, signed, to `file`.
+    """Write a signed statement of this node's archive to `file`, to propose a new generation.
 
-    sizes: of shorter archives that are to be comparable with it. number: of the generation, by default the
-    next one. Raises GenerationError and what `looking` raises.
+    sizes: of shorter archives that need consistency proofs. number: of the generation, by default the next.
+    Raises GenerationError, and as `looking` does.
     """
     if file.exists():
         raise GenerationError(f"{file} exists and is not overwritten: name another file")
@@ -143,9 +140,9 @@ def propose(
 
 
 def sign(settings: NodeSettings, file: Path, warn: Callable[[], None] = lambda: None) -> Generation:
-    """Add this member's signature to `file`. Raises GenerationError and what `looking` raises.
+    """Add this member's signature to a generation file. Raises GenerationError, and as `looking` does.
 
-    warn: called before that where this node has lost its archive, so that it has nothing to compare.
+    warn: called first if this node has lost its archive, and so has nothing to compare.
     """
     with looking(settings) as node:
         proposed = read_generation(file)
@@ -166,9 +163,9 @@ def sign(settings: NodeSettings, file: Path, warn: Callable[[], None] = lambda: 
 
 
 def enter(settings: NodeSettings, file: Path) -> Entered:
-    """Take the generation in `file`: from its next start on the node is in it. May be repeated.
+    """Adopt the signed generation in `file` from the node's next start on. Idempotent.
 
-    Raises GenerationError and what `looking` raises; nothing has been changed then.
+    Raises GenerationError, and as `looking` does; nothing has been changed then.
     """
     with looking(settings) as node:
         signed = read_generation(file)
@@ -186,7 +183,7 @@ def enter(settings: NodeSettings, file: Path) -> Entered:
 
 
 def _archive(path: Path) -> Archive:
-    """All of it, also what lies in the files of old days."""
+    """Verify the whole archive, including the files of archived days."""
     try:
         with closing(read_store(path)) as connection:
             return read_archive(connection)
@@ -200,7 +197,7 @@ def _archive(path: Path) -> Archive:
 
 
 def _statement(node: Looked, number: int) -> Statement:
-    """What this archive comes to, for the generation of this number."""
+    """Build this archive's statement for a generation number."""
     return Statement(
         network=node.network.id.hex(),
         generation=number,
@@ -212,7 +209,7 @@ def _statement(node: Looked, number: int) -> Statement:
 
 
 def _consistency(node: Looked, sizes: Sequence[int]) -> Iterator[Consistency]:
-    """Paths from the ends of the last blocks, and from these sizes."""
+    """Yield consistency proofs from the ends of the last blocks, and from these sizes."""
     size = node.archive.size
     if too_large := [one for one in sizes if one > size]:
         raise GenerationError(
@@ -235,7 +232,7 @@ def _check_newer(node: Looked, statement: Statement) -> None:
 
 
 def _key(node: Looked, proposed: Generation) -> Ed25519PrivateKey:
-    """The key by which the members know this one at the statement's last block."""
+    """Return this member's signing key as of the statement's last block."""
     sp, folder, wrapping = node.settings.sp, node.settings.keys_folder, protection(node.settings)
     public = members_at(proposed, node.network).get(sp)
     if public is None:
@@ -247,7 +244,7 @@ def _key(node: Looked, proposed: Generation) -> Ed25519PrivateKey:
 
 
 def _move_server_aside(settings: NodeSettings, number: int) -> Path | None:
-    """Move all that the node's own server has away, in one step, and end one that outlived its daemon."""
+    """Stop an orphaned embedded server, and move its data aside in one step."""
     if not isinstance(settings.ledger, EmbeddedLedger):
         return None
     folder = server_folder(settings)

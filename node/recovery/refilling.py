@@ -1,15 +1,12 @@
-"""At a node's start: the stream goes on where the archives end, or the node does not run.
+"""At a node's start, verify that the stream continues its archive, and refill a new generation's stream.
 
-    await take_up(stream, store, generation)
+In every generation the stream must still hold this node's last block, with the same bytes at the same
+sequence. A recreated or rolled-back stream is never used.
 
-In every generation the stream must still have this node's last block, the same bytes at the same sequence: a
-stream that was made anew or put back is never gone on with.
-
-In a later generation the stream begins empty. Every node whose archive holds all that the members have signed
-fills it from there, in order, passed over blocks too. Each block is appended behind the one that it must
-follow or not at all, so that several nodes may fill at the same time. All others wait: nobody publishes
-before the stream holds all of it. Whoever has not been beyond it yet then compares every block with what was
-signed, before it reads or publishes anything.
+A later generation's stream begins empty. Every node whose archive holds all signed blocks fills it in order,
+including skipped blocks. Each append is conditional on the previous sequence, so several nodes may fill at
+once. Nobody publishes until it is full. A node that has not yet gone past that point then compares every
+block with the signed statement, before it reads or publishes anything.
 """
 
 import asyncio
@@ -56,26 +53,26 @@ class LedgerRewoundError(LedgerGapError):
 
 
 class Stream(Protocol):
-    """What is asked of the engine here (node.nats.jetstream)."""
+    """The operations on the ledger's stream that refilling needs (node.nats.jetstream)."""
 
     async def append_after(self, sequence: int, block: bytes) -> None:
-        """Append if `sequence` is the last one, else LedgerUnavailableError."""
+        """Append a block if `sequence` is the stream's last; else raise LedgerUnavailableError."""
         ...
 
     def read(self, after: int) -> AsyncGenerator[tuple[int, bytes], None]:
-        """See node.ledger.ledger.Ledger."""
+        """Yield the blocks after a sequence number, each with its own."""
         ...
 
     async def head(self) -> int:
-        """See node.ledger.ledger.Ledger."""
+        """Return the sequence number of the stream's last block."""
         ...
 
 
 def may_make_stream(store: Path, generation: Generation | None, *, is_new: bool) -> bool:
-    """Whether a node may make the stream of its generation, where there is none: what it lacks nobody has.
+    """Return whether a node may create its generation's missing stream without losing blocks.
 
-    is_new: the node has read nothing yet. One that was restored has read much, and only has to read it again;
-    in a later generation the stream is filled before anybody uses it.
+    is_new: the node has read nothing yet. A restored node is not new: it only has to read the ledger again.
+    In a later generation the stream is filled before anybody uses it.
     """
     with closing(read_store(store)) as archive:
         if generation is None:
@@ -84,11 +81,10 @@ def may_make_stream(store: Path, generation: Generation | None, *, is_new: bool)
 
 
 async def take_up(stream: Stream, store: Path, generation: Generation | None) -> None:
-    """Return when the stream has all that it must have, and this node may read and publish.
+    """Refill and verify the stream, and return once this node may read and publish.
 
-    generation: None for the first. Raises LedgerRewoundError, LedgerRefusedError where the stream or this
-    archive is not what was signed, LedgerUnavailableError where the fill does not go on, and StoreError where
-    the file of an old day cannot be read.
+    generation: None for the first. Raises LedgerRewoundError, LedgerRefusedError if the stream or archive is
+    not as signed, LedgerUnavailableError if filling stalls, and StoreError for an unreadable archived day.
     """
     with closing(read_store(store)) as archive, telling_why():
         at = head(archive)
@@ -107,7 +103,7 @@ async def take_up(stream: Stream, store: Path, generation: Generation | None) ->
 
 @telling_why()
 def blocks_digest(archive: sqlite3.Connection, sequence: int) -> str:
-    """What Statement.blocks is of this archive, up to `sequence`, read whole."""
+    """Compute Statement.blocks for this archive up to `sequence`, reading every block."""
     whole = hashlib.sha256()
     for (block,) in archive.execute(
         "SELECT block FROM archive WHERE sequence <= ? ORDER BY sequence", (sequence,)
@@ -117,7 +113,7 @@ def blocks_digest(archive: sqlite3.Connection, sequence: int) -> str:
 
 
 async def _carry_over(stream: Stream, archive: sqlite3.Connection, at: Head, statement: Statement) -> None:
-    """See to it that the stream begins with what was signed."""
+    """Ensure that the stream begins with the signed blocks."""
     is_whole = at.sequence >= statement.sequence
     if is_whole and root(archive, statement.size).hex() != statement.root:
         raise _refused(
@@ -164,7 +160,7 @@ def _window(archive: sqlite3.Connection, after: int, last: int) -> Iterator[tupl
 
 
 async def _appended(stream: Stream, window: Iterator[tuple[int, bytes]]) -> bool:
-    """Append blocks, all under way at once; whether any was. Another node may have been quicker."""
+    """Append blocks concurrently; return whether any succeeded. Another node may have been quicker."""
     results = await asyncio.gather(
         *(stream.append_after(sequence - 1, block) for sequence, block in window), return_exceptions=True
     )
@@ -225,7 +221,7 @@ def _refused(text: str) -> LedgerRefusedError:
 
 
 class _Watch:
-    """Looks how far the stream has been filled, tells it, and gives up where it is filled no further."""
+    """Polls and logs how far the stream is filled, and gives up if filling stalls."""
 
     def __init__(self, stream: Stream, statement: Statement) -> None:
         self._stream = stream

@@ -1,7 +1,7 @@
-"""The ledger's copy on the server of an SP that is no member any more, made anew on another member's server.
+"""Move the ledger replica of a removed member's server to another member's server.
 
-Who is a member is decided on the ledger; which servers keep the stream is the engine's affair and follows
-by this one step, done by any member, while its server and most of the others run.
+Membership is decided on the ledger, but JetStream decides which servers hold the stream. Any member can take
+this step while its own server and most of the others run.
 """
 
 import asyncio
@@ -30,7 +30,7 @@ LOOK_SECONDS = 0.5
 
 @dataclass(frozen=True, slots=True)
 class Copies:
-    """Which servers keep the stream, by their SPs; current: those that have all of it; wanted: how many."""
+    """The servers that hold the stream, by SP. current: those up to date. wanted: the replica count."""
 
     servers: frozenset[str]
     current: frozenset[str]
@@ -38,14 +38,14 @@ class Copies:
 
     @property
     def are_complete(self) -> bool:
-        """Whether there are as many as there should be, each with all of it."""
+        """Whether the wanted number of replicas exists and all are up to date."""
         return self.current == self.servers and len(self.servers) == self.wanted
 
 
 def relocate(settings: NodeSettings, sp: str) -> Copies:
-    """Move the copy that an SP's server keeps; the servers that keep one afterwards, all current.
+    """Move a removed SP's replica to another server, and return the replicas once all are up to date.
 
-    Raises SetupError where the SP is a member or keeps none, or nobody can take it; LedgerUnavailableError.
+    Raises SetupError if the SP is a member, has no replica, or no server can take it; LedgerUnavailableError.
     """
     with reading(settings) as view:
         if stored_register(view.connection, view.network).is_member(sp):
@@ -65,7 +65,7 @@ async def _relocated(settings: NodeSettings, sp: str, stream: str) -> Copies:
 
 
 async def _moved(settings: NodeSettings, sp: str, stream: str) -> Copies:
-    """The copies once there are as many as there should be; meanwhile the stream may be without a leader."""
+    """Wait until the replicas are complete. The stream may have no leader meanwhile."""
     deadline = asyncio.get_running_loop().time() + MOVE_SECONDS
     while asyncio.get_running_loop().time() < deadline:
         with suppress(LedgerUnavailableError):
@@ -87,7 +87,7 @@ async def _copies(settings: NodeSettings, stream: str) -> Copies:
 
 
 async def _asked(settings: NodeSettings, subject: str, body: dict[str, Any]) -> dict[str, Any]:
-    """The answer of JetStream. Raises SetupError where it says no, LedgerUnavailableError where nothing."""
+    """Send a JetStream API request. Raises SetupError on an error, LedgerUnavailableError on silence."""
     servers, user, password = _access(settings)
     try:
         client = await nats.connect(

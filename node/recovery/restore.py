@@ -1,10 +1,8 @@
-"""A new store in place of a damaged or lost one: it holds what can be read of the old one, and no ledger yet.
+"""Replace a damaged or lost store with a new one that holds the salvaged rows and no ledger yet.
 
-    restore_store(data_folder) -> Restored
-
-The old files are only read until the new store is complete; then they are moved aside, and the new one takes
-their place. Whenever this is interrupted, doing it again goes on from there. What follows is the node's to
-do: it reads the ledger from its peers and takes its own old blocks for its own (node.publishing.publisher).
+The old files are only read until the new store is complete, and are then moved aside. An interrupted restore
+continues when it is repeated. The node then reads the ledger from its peers, and recognises its own old
+blocks (node.publishing.publisher).
 """
 
 import sqlite3
@@ -34,10 +32,9 @@ NEW_FILE = f"{STORE_FILE}.new"
 
 
 class Restored(PrintedModel):
-    """What was done.
+    """The result of restoring a store. aside: the folder that now holds the old store, if there was one.
 
-    aside: the folder with the old store, None where there was none. salvaged: what was kept of it, None where
-    there was none, or where another try that was interrupted had kept it already.
+    salvaged: what was kept of it; None without an old store, or if an interrupted run had salvaged it.
     """
 
     aside: Path | None
@@ -87,7 +84,7 @@ def _refuse_other_release(path: Path) -> None:
 
 
 def _make(new: Path, old: Path | None) -> SalvageReport | None:
-    """Make the new store, sealed. Whatever there was of it is from a try that did not come to its end."""
+    """Create and seal the new store, discarding what an interrupted run left."""
     for file in _files(new):
         file.unlink(missing_ok=True)
     try:
@@ -101,7 +98,7 @@ def _make(new: Path, old: Path | None) -> SalvageReport | None:
 
 
 def set_aside(data_folder: Path, what: str = "damaged") -> Path | None:
-    """Move the old store's files into a folder of their own, the store first: it is never without its log."""
+    """Move the store's files to a new folder and return it. The database goes before its WAL."""
     files = [file for file in _files(data_folder / STORE_FILE) if file.exists()]
     if not files:
         return None

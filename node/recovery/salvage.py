@@ -1,10 +1,8 @@
-"""What a damaged store still holds of all that the ledger does not: clients' messages, queues, deliveries.
+"""Salvage from a damaged store what the ledger does not hold: clients' messages, queues and deliveries.
 
-    salvage(damaged, fresh) -> SalvageReport
-
-Every page of the file is read by itself (node.store.sqlite_rows), so that a flipped bit costs a row and a cut
-what was cut off. Where the way to a page is lost, the page is found by what it holds: the tables are STRICT,
-and no two of those kept here have the same columns. The damaged store is only read.
+Each page of the file is read separately (node.store.sqlite_rows), so a flipped bit costs one row and a
+truncation only what was cut off. An unreachable page is recognised by its rows: the tables are STRICT, and no
+two of the salvaged ones have the same columns. The damaged store is only read.
 """
 
 import hashlib
@@ -23,8 +21,8 @@ from node.store.sealed_days import FOLDER
 from node.store.sqlite_pages import Pages
 from node.store.sqlite_rows import ROWID_MAX, Hole, Leaf, Row, index_entries, is_table_leaf, leaves, rows_in
 
-# Rows are never deleted from these: a missing number is a lost row, and what lies on a page to which no way
-# leads was not given up. Rows of the others come and go.
+# Rows are never deleted from these: a missing number is a lost row, and rows on an unreachable page are still
+# valid. Rows of the others come and go.
 LASTING = ("raw", "submission", "delivery", "unwritten", "refused", "sealed_day")
 PASSING = ("part", "outbox", *TABLES, "set_aside", "lapsed_approval")
 KEPT_SETTINGS = ("network", FOLDER, *SETTINGS)
@@ -35,18 +33,18 @@ _KINDS = {"TEXT": str, "INTEGER": int, "BLOB": bytes, "REAL": float}
 
 
 class Span(PrintedModel):
-    """Rows by their numbers, both included."""
+    """An inclusive range of row ids."""
 
     first: int
     last: int
 
 
 class TableReport(PrintedModel):
-    """What became of one table.
+    """The result of salvaging one table. kept, broken: the rows recovered, and those unreadable.
 
-    kept: rows. broken: rows that were found and could not be read. lost: numbers of rows that are missing, at
-    most 1,000 spans; lost_rows: how many in all. may_lack_newest: rows after the last known number may be
-    lost too. gaps: places where rows of a table may be missing whose numbers do not tell.
+    lost: the missing row ids, in at most 1,000 ranges. lost_rows: their total. may_lack_newest: rows after
+    the last known id may be lost too. gaps: places where rows may be missing, in a table whose ids do not
+    show it.
     """
 
     table: str
@@ -59,18 +57,18 @@ class TableReport(PrintedModel):
 
 
 class LostArrival(PrintedModel):
-    """A client's message that is lost: ask for it again. origin: as its link named it."""
+    """A client's message that was lost and must be sent again. origin: the link's name for it."""
 
     client: str
     origin: str
 
 
 class SalvageReport(PrintedModel):
-    """What was kept of a damaged store, and what was not.
+    """A report on what was recovered from a damaged store, and what was lost.
 
-    lost_arrivals: as far as an index still names them, at most 1,000. altered: raw messages that are not what
-    arrived, by number; they were kept. parts_dropped: parts of messages whose bytes are lost.
-    submissions_without_raw: answers to them can still be given. settings: names of those kept.
+    lost_arrivals: at most 1,000, as far as an index still names them. altered: the ids of raw messages that
+    were kept but fail their digest. parts_dropped: message parts whose bytes are lost.
+    submissions_without_raw: these can still be answered. settings: the names of those kept.
     """
 
     tables: tuple[TableReport, ...]
@@ -89,9 +87,9 @@ class SalvageReport(PrintedModel):
 
 @dataclass(frozen=True, slots=True)
 class Shape:
-    """The columns of a table, as a fresh store has them. own_id: which of them is the row's number.
+    """A table's columns, as in a fresh store. own_id: the index of the column that is the row id.
 
-    least: how many a row has at least. Those behind have a default: rows that are older lack them.
+    least: the minimum number of values in a row; older rows lack later columns that have a default.
     """
 
     table: str
@@ -102,7 +100,7 @@ class Shape:
     least: int
 
     def fits(self, row: Row) -> bool:
-        """Whether a row can be one of this table."""
+        """Return whether a row's values match this table's columns."""
         return self.least <= len(row.values) <= len(self.kinds) and all(
             may_lack if value is None else isinstance(value, kind)
             for value, kind, may_lack in zip(row.values, self.kinds, self.may_lack, strict=False)
@@ -111,7 +109,7 @@ class Shape:
 
 @dataclass(slots=True)
 class Found:
-    """What a table gave so far. pages: those its tree leads to. highest_lost: a number known by an index."""
+    """The progress of salvaging one table. pages: those its B-tree reaches. highest_lost: by an index."""
 
     shape: Shape
     kept: int = 0
@@ -151,7 +149,7 @@ def salvage(damaged: Path, fresh: sqlite3.Connection) -> SalvageReport:
 
 
 def shape_of(fresh: sqlite3.Connection, table: str) -> Shape:
-    """The columns of a table of a fresh store."""
+    """Read a table's columns from a fresh store."""
     rows = _all(fresh, f"PRAGMA table_info({table})")
     keys = [row[0] for row in rows if row[5]]
     own_id = keys[0] if len(keys) == 1 and rows[keys[0]][2] == "INTEGER" else None
@@ -180,7 +178,7 @@ def _of_tree(pages: Pages, fresh: sqlite3.Connection, shape: Shape, roots: Table
 
 
 def _keep_page(pages: Pages, found: Found, at: Leaf, keep: Callable[[Row], bool]) -> None:
-    """Keep the rows of a page. Their numbers rise, so that one that does not is damaged."""
+    """Copy a page's rows. Row ids ascend, so one out of order is damaged."""
     before = at.after
     for row in rows_in(pages, at.number):
         if row is None or not found.shape.fits(row) or not before < row.id <= at.upto or not keep(row):
@@ -192,7 +190,7 @@ def _keep_page(pages: Pages, found: Found, at: Leaf, keep: Callable[[Row], bool]
 
 @contextmanager
 def _keeping(fresh: sqlite3.Connection, shape: Shape) -> Iterator[Callable[[Row], bool]]:
-    """In one transaction, a function that keeps a row: whether it contradicts none that was kept before."""
+    """Open a transaction, and yield a function that inserts a row and returns False on a conflict."""
 
     def keep(row: Row) -> bool:
         values, names = list(row.values), list(shape.columns[: len(row.values)])
@@ -211,7 +209,7 @@ def _keeping(fresh: sqlite3.Connection, shape: Shape) -> Iterator[Callable[[Row]
 
 
 def _of_stray_pages(pages: Pages, fresh: sqlite3.Connection, lacking: list[Found]) -> None:
-    """Keep the rows of pages to which no way leads: known by their columns, and by where rows lack."""
+    """Copy the rows of unreachable pages, recognised by their columns and by gaps in the row ids."""
     if not lacking:
         return
     known = {number for found in lacking for number in found.pages} | set(pages.free())
@@ -226,7 +224,7 @@ def _of_stray_pages(pages: Pages, fresh: sqlite3.Connection, lacking: list[Found
 
 
 def _hole_of(rows: list[Row], found: Found) -> Hole | None:
-    """Where in a table a page with these rows belongs; None where it is another's."""
+    """Return the gap in a table that these rows fill; None if they belong elsewhere."""
     if not rows or not all(found.shape.fits(row) for row in rows):
         return None
     first, last = rows[0].id, rows[-1].id
@@ -236,7 +234,7 @@ def _hole_of(rows: list[Row], found: Found) -> Hole | None:
 def _lost_by_index(
     pages: Pages, fresh: sqlite3.Connection, found: Found, roots: TableRoots
 ) -> Iterator[LostArrival]:
-    """Follow the index of a table's unique names to rows that are lost; of a raw message, tell the name."""
+    """Find lost rows through a table's unique index, and yield the names of lost raw messages."""
     table, index = found.shape.table, f"sqlite_autoindex_{found.shape.table}_1"
     columns = [row[2] for row in _all(fresh, f"PRAGMA index_info({index})")]
     kinds = [found.shape.kinds[found.shape.columns.index(name)] for name in columns]
@@ -265,7 +263,7 @@ def _settings(pages: Pages, fresh: sqlite3.Connection, roots: TableRoots) -> tup
 
 
 def _told(fresh: sqlite3.Connection, found: Found) -> TableReport:
-    """What became of a table: missing numbers are lost rows where none is ever deleted."""
+    """Report on a table. Missing ids count as lost rows only in append-only tables."""
     table = found.shape.table
     spans: list[tuple[int, int]] = []
     [(kept,)] = _all(fresh, f"SELECT COUNT(*) FROM {table}")  # noqa: S608 - the schema's own names
@@ -288,7 +286,7 @@ def _told(fresh: sqlite3.Connection, found: Found) -> TableReport:
 
 
 def _altered(fresh: sqlite3.Connection) -> Iterator[int]:
-    """Raw messages that are not what arrived."""
+    """Yield the ids of the raw messages that fail their digest."""
     with closing(fresh.execute("SELECT id, digest, bytes FROM raw WHERE sealed_key IS NULL")) as rows:
         for number, digest, raw in rows:
             if hashlib.sha256(raw).hexdigest() != digest:

@@ -1,7 +1,8 @@
-"""Who is a member, who acts for whom and what holds, at each entry of the ledger.
+"""The network state at each ledger position: members, delegations, rules and master data.
 
-register       the network file and all governance acts since
-stored         the same, as of a node's store
-ledger_time    what hour it is by the ledger alone
-The other files are the register's parts.
+register       the network file with all governance acts applied
+stored         loading that state from a node's store
+ledger_time    the time as derived from the ledger alone
+
+The other modules hold parts of the state.
 """

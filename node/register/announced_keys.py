@@ -1,4 +1,4 @@
-"""The keys that SPs have announced for coming days, by delegation: part of the register."""
+"""The public day keys that SPs have announced for each delegation; part of the network state."""
 
 import base64
 import datetime
@@ -12,19 +12,19 @@ from node.register.proposals import ActRefusedError
 
 
 class AnnouncedKeys:
-    """Who has other keys now may have lost the old ones: what was announced ends with its delegation."""
+    """The announced day keys by delegation. They lapse with it, as the private keys may then be lost."""
 
     def __init__(self, network: Network) -> None:
         self._day_keys: dict[bytes, dict[datetime.date, str]] = {}
         self._delegations = _by_id(network)
 
     def follow(self, network: Network) -> None:
-        """Take notice of the delegations as they are now."""
+        """Adopt the network's current delegations, and drop the keys of those that have ended."""
         self._delegations = _by_id(network)
         self._day_keys = {at: keys for at, keys in self._day_keys.items() if at in self._delegations}
 
     def announce(self, sp: str, delegation: bytes, day: datetime.date, public: bytes) -> None:
-        """An SP's key of one day for what it acts with for an institution. Raises ActRefusedError."""
+        """Record an SP's public key for one delegation and day. Raises ActRefusedError."""
         if self._delegations.get(delegation) != sp:
             raise ActRefusedError(f"{sp} announces keys for an institution that it does not act for")
         text = base64.b64encode(public).decode()
@@ -32,11 +32,11 @@ class AnnouncedKeys:
         self._day_keys.setdefault(delegation, {})[day] = text
 
     def days(self, lei: str, delegation: Delegation) -> frozenset[datetime.date]:
-        """The days for which there are keys."""
+        """Return the days for which a delegation has announced keys."""
         return frozenset(self._day_keys.get(delegation_id(lei, delegation), ()))
 
     def reader(self, lei: str, delegation: Delegation, day: datetime.date) -> MLKEM768X25519PublicKey:
-        """The key by which the SP of a delegation reads a day."""
+        """Return a delegation's public key for a day, or its long-lived key if none was announced."""
         announced = self._day_keys.get(delegation_id(lei, delegation), {}).get(day)
         return encryption_public_key(announced or delegation.encryption_key)
 
@@ -47,7 +47,7 @@ def _by_id(network: Network) -> dict[bytes, str]:
 
 
 def check_key(text: str, read: Callable[[str], object] = signing_public_key) -> None:
-    """Raise ActRefusedError where `text` is no key of its kind."""
+    """Raise ActRefusedError if `read` cannot parse `text` as a public key."""
     try:
         read(text)
     except PublicKeyInvalidError as error:

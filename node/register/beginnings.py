@@ -1,15 +1,15 @@
-"""Which SPs have been able to read all of a relationship, from its first message on: part of the register."""
+"""Tracking which SPs could read a relationship from its first message on; part of the network state."""
 
 from collections.abc import Callable, Collection
 
 from node.network.network_file import Delegation, Network
 
 DelegationAt = Callable[[str, str, int], Delegation | None]
-"""What an SP acted with for an institution at a position: LEI, SP, position."""
+"""A lookup of a delegation by LEI, SP and ledger position."""
 
 
 class Beginnings:
-    """Who acted for institutions when they came into the network, and where relationships began since."""
+    """A record of each institution's first delegation, and of the position where each relationship began."""
 
     def __init__(self, genesis: Network, delegation: DelegationAt) -> None:
         self._genesis = genesis
@@ -18,18 +18,18 @@ class Beginnings:
         self._begun: dict[tuple[str, str], int] = {}
 
     def delegated(self, lei: str, delegation: Delegation) -> None:
-        """Note that an institution has let an SP act for it: of one that came later, the first counts."""
+        """Record a delegation if it is the first of an institution that joined after the founding."""
         if lei not in self._genesis.by_lei:
             self._first.setdefault(lei, delegation)
 
     def related(self, broker: str, investor: str, position: int) -> None:
-        """Note that two institutions have begun their relationship at a position."""
+        """Record the ledger position at which two institutions began their relationship."""
         self._begun[broker, investor] = position
 
     def knows_all(self, sp: str, broker: str, investor: str, held: Collection[str] | None = None) -> bool:
-        """Whether the SP has acted for one of the two since they confirm trades with one another.
+        """Return whether the SP acted for the broker or the investor when their relationship began.
 
-        held: the public encryption keys of which it has the private ones, if they are to be those of then.
+        held: if given, that delegation's public encryption key must also be among these.
         """
         begun = self._begun.get((broker, investor))
         known = (

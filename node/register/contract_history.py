@@ -1,14 +1,14 @@
-"""Which contract judges which position of the ledger, as votes have chosen it: part of the register."""
+"""The history of which contract (matching version) decides each ledger position."""
 
 from bisect import bisect_right
 from typing import NamedTuple
 
 
 class Chosen(NamedTuple):
-    """A choice. since: the first position it is for. contract: None where contracts are stopped.
+    """The contract (matching version) that applies from position `since`; None if matching is stopped.
 
-    contract: an id; of the network's first one its name alone. by: where the vote was complete; -1: the
-    network file.
+    contract: an id, or only the name for the network's first one. by: the position of the deciding vote, or
+    -1 for the network file.
     """
 
     since: int
@@ -17,30 +17,30 @@ class Chosen(NamedTuple):
 
 
 class ContractHistory:
-    """What was chosen, by position. What is past never changes, but for what a stop has left undecided."""
+    """The matching versions chosen, by ledger position. The past never changes, except after a stop."""
 
     def __init__(self, first: str) -> None:
         self._chosen: tuple[Chosen, ...] = (Chosen(0, first, -1),)
 
     @property
     def all(self) -> tuple[Chosen, ...]:
-        """All choices, by the position from which on they hold; those to come too."""
+        """All choices in order of their first position, including future ones."""
         return self._chosen
 
     @property
     def stopped_since(self) -> int | None:
-        """The position from which on nothing is decided now; None where contracts run."""
+        """The position from which matching is stopped; None if it is running."""
         last = self._chosen[-1]
         return last.since if last.contract is None else None
 
     def at(self, position: int) -> Chosen:
-        """What holds for the entry at a position."""
+        """Return the choice of contract that applies to the entry at a position."""
         return self._chosen[bisect_right(self._chosen, position, key=lambda one: one.since) - 1]
 
     def activate(self, contract: str, since: int, by: int) -> int:
-        """Have a contract judge from a position on, but from after `by` at the earliest; from where.
+        """Apply a contract from `since`, but not before `by` + 1, and return its actual first position.
 
-        Where contracts are stopped, from where they were: what waited since then is judged by it.
+        If matching is stopped, the contract resumes from the stop and decides the entries that waited.
         """
         stopped = self.stopped_since
         since = max(since, by + 1) if stopped is None else stopped
@@ -49,7 +49,7 @@ class ContractHistory:
         return since
 
     def stop(self, by: int) -> int:
-        """Have nothing decided after `by`, nor what was to begin later; from where."""
+        """Stop matching after position `by`, cancel later activations, and return `by` + 1."""
         kept = [one for one in self._chosen if one.since <= by]
         self._chosen = (*kept, Chosen(by + 1, None, by))
         return by + 1

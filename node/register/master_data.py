@@ -1,4 +1,4 @@
-"""What acts make of master data: the network with one thing changed, checked as a network file is."""
+"""Applying governance acts to master data. The changed network is validated like a network file."""
 
 import datetime
 from typing import Any
@@ -25,7 +25,7 @@ MasterAct = CommonAct | OwnAct
 
 
 def with_master_data(network: Network, act: MasterAct) -> Network:
-    """The network after an act. Raises ActRefusedError where it would not be one any more."""
+    """Return the network after a master data change. Raises ActRefusedError if it becomes inconsistent."""
     after = _with_common(network, act) if isinstance(act, CommonAct) else _with_own(network, act)
     if fault := next(network_faults(after), None):
         raise ActRefusedError(_of_act(fault))
@@ -33,7 +33,7 @@ def with_master_data(network: Network, act: MasterAct) -> Network:
 
 
 def _of_act(fault: str) -> str:
-    """A fault of the network for those who see their act alone: the numbers of its place say nothing."""
+    """Reword a network's error for the act's author, to whom its list indexes mean nothing."""
     place, _, text = fault.partition(": ")
     value = text.removesuffix(" stands twice")
     if value == text:
@@ -42,12 +42,12 @@ def _of_act(fault: str) -> str:
 
 
 def as_voted(network: Network, act: CommonAct | MembershipVote) -> Network:
-    """The network after a vote of members. Raises ActRefusedError."""
+    """Return the network after a passed vote on members or master data. Raises ActRefusedError."""
     return with_master_data(network, act) if isinstance(act, CommonAct) else with_vote(network, act)
 
 
 def check_day(act: Vote, day: datetime.date) -> None:
-    """Raise ActRefusedError where a vote on a day would change by what earlier trades were judged already."""
+    """Raise ActRefusedError if a vote cast on `day` sets deadlines or a market for that day or earlier."""
     match act:
         case SetDeadlines(deadlines=dated) | SetMarket(market=dated):
             since = dated.from_trade_date

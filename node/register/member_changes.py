@@ -1,4 +1,4 @@
-"""What votes and statements make of the members and of who acts for whom: part of the register."""
+"""Applying votes and statements that change members and delegations; part of the network state."""
 
 from collections.abc import Callable, Iterable
 
@@ -13,30 +13,30 @@ MembershipVote = AdmitMember | RemoveMember | ReplaceMemberKey
 
 
 class PastKeys:
-    """All keys that members have ever signed with: none of them comes back."""
+    """All signing keys that members have ever had, so that none is used again."""
 
     def __init__(self, network: Network) -> None:
         self._keys: dict[str, tuple[str, ...]] = {}
         self.note(network.members)
 
     def note(self, members: Iterable[Member]) -> None:
-        """Take notice of the members as they are now."""
+        """Record the members' current signing keys."""
         for member in members:
             past = self._keys.setdefault(member.sp, ())
             if member.signing_key not in past:
                 self._keys[member.sp] = (*past, member.signing_key)
 
     def of(self, sp: str) -> tuple[str, ...]:
-        """Those of an SP, first to last."""
+        """Return all signing keys that an SP has had, oldest first."""
         return self._keys.get(sp, ())
 
     def has(self, key: str) -> bool:
-        """Whether anybody has signed with a key."""
+        """Return whether any member has ever had this signing key."""
         return any(key in keys for keys in self._keys.values())
 
 
 def check_members(act: MembershipVote, network: Network, past: PastKeys) -> None:
-    """Raise ActRefusedError where the vote could never take effect."""
+    """Raise ActRefusedError if a vote to admit, remove or rekey a member could never take effect."""
     sp = act.member.sp if isinstance(act, AdmitMember) else act.sp
     is_member = sp in network.signing_keys
     if isinstance(act, AdmitMember) == is_member:
@@ -52,7 +52,7 @@ def check_members(act: MembershipVote, network: Network, past: PastKeys) -> None
 
 
 def with_vote(network: Network, act: MembershipVote) -> Network:
-    """The network after a vote: whoever leaves acts for nobody any more."""
+    """Return the network after a membership vote. A removed member loses its delegations."""
     members = {m.sp: m for m in network.members}
     if isinstance(act, AdmitMember):
         members[act.member.sp] = act.member
@@ -70,7 +70,7 @@ def as_stated(
     act: Delegate | Revoke | ReplaceIdentity,
     is_member: Callable[[str], bool],
 ) -> Network:
-    """The network after an institution's statement. Raises ActRefusedError."""
+    """Return the network after an institution changes a delegation or its key. Raises ActRefusedError."""
     said = _as_stated(institution, act, is_member)
     others = [one for one in network.institutions if one.lei != institution.lei]
     return changed(network, institutions=tuple(sorted([*others, said], key=lambda one: one.lei)))

@@ -1,4 +1,4 @@
-"""What several must say before it holds: who has said it, and what became of it. Part of the register."""
+"""Governance proposals that need several parties' approval, with their supporters and state."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -9,24 +9,24 @@ from node.network.act_votes import Vote
 
 
 class ActRefusedError(Exception):
-    """An act that does not count; the text says why."""
+    """A governance act is rejected and has no effect; the message gives the reason."""
 
 
 class State(StrEnum):
-    """What became of a proposal."""
+    """The state of a governance proposal."""
 
     PENDING = "pending"
     DECIDED = "decided"
-    WITHDRAWN = "withdrawn"  # by all who had said it
+    WITHDRAWN = "withdrawn"  # by all its supporters
     POINTLESS = "pointless"  # another decision has left nothing to decide
 
 
 @dataclass(slots=True)
 class Proposal:
-    """A content that several must say.
+    """A governance change that needs the approval of several members, or of both sides of a relationship.
 
-    said: by whom, and where; members, or the LEIs of institutions. needed: of them, as of the last word.
-    ended: where it was decided, withdrawn or left pointless. since: from where it is in effect.
+    said: each supporter (SP or LEI) with its ledger position. needed: the quorum as of the last vote. ended:
+    the position where it stopped being pending. since: the position from which it is in effect.
     """
 
     id: str
@@ -38,12 +38,12 @@ class Proposal:
     since: int | None = None
 
     def end(self, state: State, position: int) -> None:
-        """Note what became of it, and where."""
+        """Record the proposal's final state and the ledger position where it was reached."""
         self.state, self.ended = state, position
 
 
 class Proposals:
-    """All of them, in the order in which they were first said."""
+    """All governance proposals, in the order in which they were first made."""
 
     def __init__(self) -> None:
         self.all: list[Proposal] = []
@@ -51,14 +51,14 @@ class Proposals:
 
     @property
     def open(self) -> list[Proposal]:
-        """Those that are pending."""
+        """The proposals that are still pending."""
         return list(self._open.values())
 
     def say(self, name: str, act: Vote | Joint, who: str, needed: int, position: int) -> Proposal | None:
-        """Count one more word for a content called `name`; the proposal once it has all that it needs.
+        """Add `who`'s support to proposal `name`; return the proposal if that decides it, else None.
 
-        Raises ActRefusedError where it is the same word again. It is not where somebody who counted has left
-        since: nothing takes effect by an act that was about something else.
+        Raises ActRefusedError for repeated support, unless that completes a quorum which has shrunk: a
+        proposal never takes effect through an unrelated act.
         """
         found = self._open.get(name) or Proposal(name, act)
         is_complete = len({*found.said, who}) >= needed
@@ -76,7 +76,7 @@ class Proposals:
         return found
 
     def withdraw(self, name: str, who: str, position: int) -> None:
-        """Take one word back. Raises ActRefusedError where it is not there, or decided already."""
+        """Withdraw `who`'s support. Raises ActRefusedError if it gave none or the proposal is decided."""
         found = self._open.get(name)
         if found is None or who not in found.said:
             raise ActRefusedError(f"{who} has said nothing that is pending and has this id")
@@ -88,7 +88,7 @@ class Proposals:
     def review(
         self, is_possible: Callable[[Vote | Joint], bool], counts: Callable[[str], bool], position: int
     ) -> None:
-        """End what another decision has left pointless, and words of members that are none any more."""
+        """Close proposals that another decision made pointless, and drop former members' votes."""
         for name, one in list(self._open.items()):
             if not is_possible(one.act):
                 del self._open[name]

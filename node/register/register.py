@@ -1,7 +1,7 @@
-"""Who is in the network, who acts for whom and what holds: the network file and the acts since.
+"""The network state: the network file with all later governance acts applied.
 
-Every node comes to the same register from the same ledger. What it says holds from the entry after the act.
-An act that does not count is kept with its reason, and changes nothing.
+Every node derives the same state from the same ledger. An act takes effect from the next entry. A rejected
+act is stored with its reason and changes nothing.
 """
 
 import datetime
@@ -67,13 +67,14 @@ BOTH_SIDES = 2
 
 
 class Register:
-    """The network as it is now. Changed by the writer's thread alone; what it hands out is immutable.
+    """The network's members, delegations and rules.
 
-    genesis: the network file. now: the same with members and institutions as of the last act. proposals: all
-    that several must say. contracts: which contract judges which position. installed: the contracts that
-    members say they have. quorums: how many must say what. corrections: of positions, each with where it was
-    agreed on. numbers: of institutions' last statements. shredded: the days that institutions had destroyed.
-    beginnings: since when who reads what.
+    Only the writer's thread changes it; results are immutable.
+
+    genesis: the network file. now: the network after the last act. contracts: the matching version by
+    position. installed: the contracts that each member has announced. quorums: by kind of vote. corrections:
+    by position, each with where it was agreed. numbers: of each institution's last statement. shredded: each
+    institution's destroyed days. beginnings: where relationships and delegations began.
     """
 
     def __init__(self, genesis: Network) -> None:
@@ -102,55 +103,55 @@ class Register:
 
     @property
     def pending(self) -> dict[str, tuple[Vote | Joint, tuple[str, ...]]]:
-        """What has been said by too few yet, by the digest of its content."""
+        """The undecided proposals by id, each with its act and its supporters."""
         return {one.id: (one.act, tuple(sorted(one.said))) for one in self.proposals.open}
 
     def is_relationship(self, broker: str, investor: str) -> bool:
-        """Whether these two confirm trades with one another."""
+        """Return whether this broker and investor have a relationship for confirming trades."""
         return (broker, investor) in self.now.rules
 
     def rules_on(self, broker: str, investor: str, position: int) -> RulesVersions:
-        """The rules that the entry at a position is judged by, for whatever trade date: none is missing."""
+        """Return a relationship's rules for all trade dates, as of a position. All must be known here."""
         agreed = self.agreed.on(self.now, broker, investor, position)
         deadlines = tuple((one.from_trade_date, one) for one in self.at(position).deadlines)
         return replace(agreed, deadlines=deadlines) if deadlines else agreed
 
     def rules_for(self, broker: str, investor: str, trade_date: datetime.date, position: int) -> Rules:
-        """The rules that a trade of a trade date is judged by at a position."""
+        """Return a relationship's rules for one trade date, as of a ledger position."""
         return self.rules_on(broker, investor, position).on(trade_date)
 
     def past_keys(self, sp: str) -> tuple[str, ...]:
-        """All keys that an SP has signed with as a member, first to last."""
+        """Return all signing keys that an SP has had as a member, oldest first."""
         return self._past_keys.of(sp)
 
     def is_member(self, sp: str) -> bool:
-        """Whether an SP is a member now."""
+        """Return whether an SP is currently a member."""
         return sp in self.now.signing_keys
 
     def served_by(self, sp: str) -> frozenset[str]:
-        """The LEIs of the institutions that an SP acts for now."""
+        """Return the LEIs of the institutions that an SP currently acts for."""
         return self.now.served_by(sp)
 
     def at(self, position: int) -> Network:
-        """The network as it was for the entry at a position."""
+        """Return the network as it applied to the entry at a ledger position."""
         return self._history[bisect_left(self._history, position, key=itemgetter(0)) - 1][1]
 
     def delegation(self, lei: str, sp: str, position: int) -> Delegation | None:
-        """What an SP acted with for an institution at a position; None where it did not."""
+        """Return an institution's delegation to an SP at a ledger position; None if there was none."""
         institution = self.at(position).by_lei.get(lei)
         return next((d for d in institution.delegations if d.sp == sp), None) if institution else None
 
     def has_acted(self, sp: str, leis: Iterable[str], first: int, last: int) -> bool:
-        """Whether an SP has always acted for one of some institutions, from one number of acts to another."""
+        """Return whether an SP acted for one of `leis` at every count of acts from `first` to `last`."""
         either = frozenset(leis)
         return all(network.served_by(sp) & either for _, network in self._history[first : last + 1])
 
     def readers(self, broker: str, investor: str, day: datetime.date) -> list[MLKEM768X25519PublicKey]:
-        """The keys that a secret of a business day is sealed to: of each delegation that holds on it."""
+        """Return the public keys to which a relationship's day secret is encrypted, one per delegation."""
         return [*self.readers_of(broker, day), *self.readers_of(investor, day)]
 
     def readers_of(self, lei: str, day: datetime.date) -> list[MLKEM768X25519PublicKey]:
-        """Those keys of an institution's delegations."""
+        """Return the public encryption keys of an institution's delegations that are valid on a day."""
         return [
             self._announced.reader(lei, delegation, day)
             for delegation in self.now.by_lei[lei].delegations
@@ -158,45 +159,45 @@ class Register:
         ]
 
     def reader(self, lei: str, sp: str, day: datetime.date) -> MLKEM768X25519PublicKey | None:
-        """The key that an SP reads an institution's day with; None where it does not act for it."""
+        """Return an SP's public encryption key for an institution's day; None without a delegation."""
         return self._announced.reader(lei, own, day) if (own := self._now(lei, sp)) is not None else None
 
     def next_number(self, lei: str) -> int:
-        """The number that the institution's next statement has."""
+        """Return the number that the institution's next governance statement must have."""
         return self.numbers.get(lei, 0) + 1
 
     @property
     def acts(self) -> int:
-        """How many acts have changed who is in the network or who acts for whom."""
+        """The number of governance acts that have changed the network so far."""
         return len(self._history) - 1
 
     def needed(self, kind: str) -> int:
-        """How many members must say what is of a kind."""
+        """Return how many members must vote for a proposal of this kind."""
         return self.quorums[kind].needed(len(self.now.members))
 
     def needed_for(self, act: Vote | Joint) -> int:
-        """How many must say the same."""
+        """Return how many parties must support a vote or joint statement for it to take effect."""
         return self.needed(act.kind) if isinstance(act, Vote) else BOTH_SIDES
 
     def shredded_at(self, lei: str, day: datetime.date) -> int:
-        """Where an institution had a day destroyed."""
+        """Return the ledger position at which an institution ordered a day destroyed."""
         return self._shredded_at[lei, day]
 
     def announce(self, sp: str, delegation: bytes, day: datetime.date, public: bytes) -> None:
-        """An SP's key of one day for what it acts with for an institution. Raises ActRefusedError."""
+        """Record an SP's public key for one delegation and day. Raises ActRefusedError."""
         self._announced.announce(sp, delegation, day, public)
 
     def announced(self, lei: str, sp: str) -> frozenset[datetime.date]:
-        """The days for which an SP has announced keys for an institution."""
+        """Return the days for which an SP has announced keys for an institution."""
         return self._announced.days(lei, own) if (own := self._now(lei, sp)) is not None else frozenset()
 
     def apply(self, sp: str, act: Act, position: int, day: datetime.date) -> bool:
-        """Take the act at a position, of a block of `sp`; whether it is in effect: others may have to agree.
+        """Apply a governance act from a block of `sp`; return False if it still needs others' approval.
 
-        day: of the block, in the network's time zone. Raises ActRefusedError where it does not count.
+        day: the block's date in the network's time zone. Raises ActRefusedError if the act is rejected.
         """
         if not self.is_member(sp):
-            raise ActRefusedError(f"{sp} is not a member")  # since an act before it in the same block
+            raise ActRefusedError(f"{sp} is not a member")  # removed earlier in the same block
         self._digest = None
         before = self.now
         match act:
@@ -215,7 +216,7 @@ class Register:
         return in_effect
 
     def digest(self) -> bytes:
-        """A digest of all that acts can change, 32 bytes, equal at nodes that have applied the same."""
+        """Return a 32-byte digest of the state, equal on all nodes that have applied the same acts."""
         self._digest = self._digest or _register_digest(self)
         return self._digest
 
@@ -280,7 +281,7 @@ class Register:
         return position + 1
 
     def _stated(self, act: InstitutionAct, position: int, day: datetime.date) -> bool:
-        """Take what an institution says; whether it is in effect."""
+        """Apply an institution's statement, and return whether it is in effect."""
         institution = self.now.by_lei.get(act.institution)
         if institution is None:
             raise ActRefusedError("the institution is not in this network")
@@ -326,7 +327,7 @@ class Register:
             raise ActRefusedError("only what stands on the ledger already can be corrected")
 
     def _jointly(self, act: AgreeRules | Correct | Relate, position: int) -> bool:
-        """Count one side's word; whether both have said it."""
+        """Count one side's statement, and return whether both sides have now made it."""
         decided = self.proposals.say(act.id, act, act.institution, BOTH_SIDES, position)
         if decided is None:
             return False

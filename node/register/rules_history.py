@@ -1,7 +1,7 @@
-"""The rules of each relationship, as its two sides have agreed on them: part of the register.
+"""The agreed versions of each relationship's rules; part of the network state.
 
-Which document they have agreed on, and from where and when it holds, every node knows. What it says, only
-nodes of the two sides know: without it they judge nothing of the relationship.
+Every node knows which document was agreed and from when it applies. Only the two sides' nodes know its
+contents, without which they cannot match the relationship's trades.
 """
 
 import datetime
@@ -18,44 +18,44 @@ FIRST_VERSION = 1
 
 
 def rules_alarm(broker: str, investor: str) -> str:
-    """What the alarm is called where a node cannot judge what it has judged before."""
+    """Return the key of the alarm raised when a node lacks the rules to match a relationship's trades."""
     return f"rules/{broker}/{investor}"
 
 
 class RulesHistory:
-    """All versions. The first of a relationship came with it, and is for whatever trade date."""
+    """All versions of every relationship's rules. The first version applies from the beginning."""
 
     def __init__(self) -> None:
         self._agreed: dict[tuple[str, str], list[tuple[int, AgreeRules]]] = {}
         self._documents: dict[str, RulesDocument] = {}
 
     def learn(self, name: str, document: RulesDocument) -> None:
-        """Know what the document of an id says."""
+        """Record the decrypted rules document with the id `name`."""
         self._documents[name] = document
 
     def document(self, name: str) -> RulesDocument | None:
-        """What the document of an id says; None where this node does not know it. For any thread."""
+        """Return the rules document with an id; None if this node lacks it. Thread-safe."""
         return self._documents.get(name)
 
     def known(self, but: Set[str]) -> dict[str, RulesDocument]:
-        """All documents that this node knows, by their ids, but for some. For any thread."""
+        """Return the known rules documents by id, except the ids in `but`. Thread-safe."""
         if len(self._documents) == len(but):
             return {}
         return {name: one for name, one in self._documents.copy().items() if name not in but}
 
     def missing(self, broker: str, investor: str) -> tuple[AgreeRules, ...]:
-        """What the two have agreed on, and this node does not know what it says."""
+        """Return a relationship's agreements on rules whose documents this node lacks."""
         agreed = self._agreed.get((broker, investor), ())
         return tuple(act for _, act in agreed if not self.is_known(act))
 
     def is_known(self, act: AgreeRules) -> bool:
-        """Whether this node has the document that an act names, and it is about the same."""
+        """Return whether this node has the document that an agreement names, and the two match."""
         return is_about(self._documents.get(act.document), act)
 
     def on(self, network: Network, broker: str, investor: str, position: int) -> RulesVersions:
-        """The rules as the entry at a position is judged by, by trade date. network: as of now.
+        """Return a relationship's rules by trade date, as of a ledger position. network: the current one.
 
-        Only where none of them is missing.
+        None of their documents may be missing.
         """
         agreed = self._agreed.get((broker, investor), [])
         known = agreed[: bisect_left(agreed, position, key=lambda one: one[0])]
@@ -63,15 +63,15 @@ class RulesHistory:
         return RulesVersions(network.rules[broker, investor], later)
 
     def next_version(self, broker: str, investor: str) -> int:
-        """The number that the next version has."""
+        """Return the version number that a relationship's next rules must have."""
         return len(self._agreed.get((broker, investor), ())) + FIRST_VERSION + 1
 
     def is_next(self, act: AgreeRules) -> bool:
-        """Whether rules have the number that is due."""
+        """Return whether proposed rules have the next version number."""
         return act.version == self.next_version(act.broker, act.investor)
 
     def check(self, network: Network, act: AgreeRules, day: datetime.date) -> None:
-        """Raise ActRefusedError where the rules cannot be agreed on any more, on a day of the ledger."""
+        """Raise ActRefusedError if these rules cannot be agreed on the ledger date `day`."""
         if (act.broker, act.investor) not in network.rules:
             raise ActRefusedError("this network has no such relationship")
         if act.institution not in (act.broker, act.investor):
@@ -83,15 +83,15 @@ class RulesHistory:
             raise ActRefusedError(f"{text}: rules hold for days to come")
 
     def agree(self, act: AgreeRules, position: int) -> None:
-        """Have rules hold for the entries after a position."""
+        """Record agreed rules, which apply to the entries after `position`."""
         self._agreed.setdefault((act.broker, act.investor), []).append((position, act))
 
     def versions(self, broker: str, investor: str) -> list[tuple[int, AgreeRules]]:
-        """What was agreed after the first version, with the position that completed it."""
+        """Return a relationship's agreements after version 1, each with the position that completed it."""
         return list(self._agreed.get((broker, investor), ()))
 
     def state(self) -> list[object]:
-        """All of it, for the register's digest: who, version, from where."""
+        """Return all agreements and their positions as plain data, for the network state's digest."""
         return [
             [broker, investor, [[at, act.id] for at, act in agreed]]
             for (broker, investor), agreed in sorted(self._agreed.items())
@@ -99,7 +99,7 @@ class RulesHistory:
 
 
 def is_about(document: RulesDocument | None, act: AgreeRules) -> bool:
-    """Whether a document holds what an act names it for."""
+    """Return whether a rules document has the parties, version and start date that an agreement names."""
     if document is None:
         return False
     said = (document.broker, document.investor, document.version, document.from_trade_date)

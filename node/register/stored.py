@@ -1,7 +1,4 @@
-"""The acts that a store holds: the register as of its last entry, and what has been said so far.
-
-learn_acts(register, connection)    stored_register(connection, network) -> Register    history(connection)
-"""
+"""Rebuilding the network state, and listing its history, from the governance acts in a store."""
 
 import datetime
 import sqlite3
@@ -17,7 +14,7 @@ from node.store.store import each, setting
 
 
 class ActRow(NamedTuple):
-    """An act of the ledger. act: in words. in_effect: whether it took effect here. fault: why not ever."""
+    """A stored governance act. act: its description. in_effect: it took effect here. fault: why rejected."""
 
     position: int
     sp: str
@@ -28,7 +25,7 @@ class ActRow(NamedTuple):
 
 
 def learn_acts(register: Register, connection: sqlite3.Connection, after: int = -1) -> int:
-    """Bring a register to where the store is, from that after a position on; the last act's position."""
+    """Apply the store's valid governance acts after position `after`; return the last one's position."""
     query = "SELECT sp, act, position, day FROM act WHERE fault IS NULL AND position > ? ORDER BY position"
     for sp, raw, position, day in each(connection, query, after):
         register.apply(sp, decode_act(raw.encode()), position, datetime.date.fromisoformat(day))
@@ -37,14 +34,14 @@ def learn_acts(register: Register, connection: sqlite3.Connection, after: int = 
 
 
 def learn_announced(register: Register, connection: sqlite3.Connection) -> None:
-    """Bring the keys of coming days into a register that has the store's acts."""
+    """Load the announced day keys into a network state that already has the store's acts."""
     for sp, delegation, day, key in each(connection, "SELECT sp, delegation, day, key FROM announced"):
         with suppress(ActRefusedError):  # it was of a delegation that has ended since
             register.announce(sp, delegation, datetime.date.fromisoformat(day), key)
 
 
 def stored_register(connection: sqlite3.Connection, network: Network) -> Register:
-    """The register that a node with this store has. Raises NetworkError."""
+    """Rebuild the network state from a store. Raises NetworkError if it belongs to another network."""
     refuse_another(connection, network)
     register = Register(network)
     learn_acts(register, connection)
@@ -53,7 +50,7 @@ def stored_register(connection: sqlite3.Connection, network: Network) -> Registe
 
 
 def refuse_another(connection: sqlite3.Connection, network: Network) -> None:
-    """Raise NetworkError where the store belongs to another network."""
+    """Raise NetworkError if the store belongs to another network."""
     if setting(connection, "network") not in (None, network.id.hex()):
         raise NetworkError(
             "the store belongs to another network: restore the network file that it was made with"
@@ -61,7 +58,7 @@ def refuse_another(connection: sqlite3.Connection, network: Network) -> None:
 
 
 def history(connection: sqlite3.Connection) -> list[ActRow]:
-    """All acts in order, also those that do not count."""
+    """Return all governance acts in ledger order, including rejected ones."""
     rows = each(connection, "SELECT position, sp, day, act, in_effect, fault FROM act ORDER BY position")
     return [
         ActRow(position, sp, datetime.date.fromisoformat(day), _words(raw), bool(in_effect), fault)
@@ -70,7 +67,7 @@ def history(connection: sqlite3.Connection) -> list[ActRow]:
 
 
 def corrections_of(connection: sqlite3.Connection, position: int) -> tuple[str, ...]:
-    """What both sides have agreed to hold instead of what stands at a position, in words."""
+    """Describe each correction that both sides have agreed to the entry at a position."""
     query = (
         "SELECT position, act FROM act WHERE in_effect = 1 AND json_valid(act)"
         " AND json_extract(act, '$.act') = 'correct' AND json_extract(act, '$.position') = ?"

@@ -1,4 +1,4 @@
-"""Votes that could never take effect, or not without harm."""
+"""Checks that reject governance votes which could never take effect, or would do harm."""
 
 from collections.abc import Mapping
 
@@ -17,9 +17,9 @@ def check_activation(
     network: Network,
     needed: int,
 ) -> None:
-    """Raise ActRefusedError where too few members have the contract, or it cannot begin as asked.
+    """Raise ActRefusedError if too few members have installed the contract, or its start is invalid.
 
-    needed: how many members must have announced it: as many as must vote for it.
+    needed: how many members must have announced it, which equals the vote's quorum.
     """
     stopped = contracts.stopped_since
     if stopped is not None and (act.since is not None or act.notice):
@@ -38,9 +38,9 @@ def check_activation(
 def check_markets(
     contracts: ContractHistory, installed: Mapping[str, tuple[str, ...]], network: Network
 ) -> None:
-    """Raise ActRefusedError where no contract is chosen that knows markets, or a member's node knows none.
+    """Raise ActRefusedError unless the chosen contract and every member's node support markets.
 
-    Its register would differ from that of the others.
+    A node without that support would derive a different network state.
     """
     chosen = contracts.all[-1].contract or ""
     if chosen.partition(":")[0] not in WITH_MARKETS:
@@ -53,13 +53,13 @@ def check_markets(
 
 
 def check_stop(contracts: ContractHistory) -> None:
-    """Raise ActRefusedError where contracts are stopped already."""
+    """Raise ActRefusedError if matching is already stopped."""
     if (stopped := contracts.stopped_since) is not None:
         raise ActRefusedError(f"contracts are stopped since position {stopped} already")
 
 
 def check_quorum(act: SetQuorum, quorums: Mapping[str, Quorum]) -> None:
-    """Raise ActRefusedError where nobody could reach it, or nothing would change."""
+    """Raise ActRefusedError if a proposed quorum is unreachable, unchanged, or for an unknown vote."""
     quorum = Quorum(act.over, act.part, act.of)
     if act.about not in quorums:
         raise ActRefusedError(f"members do not vote on {act.about}, but on {', '.join(sorted(quorums))}")

@@ -1,4 +1,4 @@
-"""Acts and announced keys of the ledger, kept and brought into the register, and what follows from them."""
+"""Apply governance acts and announced day keys from the ledger to the store and the network state."""
 
 import datetime
 import sqlite3
@@ -32,7 +32,7 @@ _lines = FewLines(log)
 
 
 class Governance:
-    """Takes acts. Used by the writer's thread alone."""
+    """Applies governance acts from the ledger. Writer thread only."""
 
     def __init__(
         self, register: Register, secrets: DaySecrets, shredding: Shredding, deferral: Deferral
@@ -43,14 +43,14 @@ class Governance:
         self._deferral = deferral
 
     def learn_stored(self, connection: sqlite3.Connection) -> None:
-        """Bring the register to where the store is."""
+        """Load the stored governance acts and announced keys into the network state."""
         learn_acts(self._register, connection)
         learn_announced(self._register, connection)
 
     def take(
         self, connection: sqlite3.Connection, sp: str, position: int, day: datetime.date, raw: bytes
     ) -> None:
-        """Take an act from a block of `sp` made on `day`."""
+        """Record and apply a governance act from a block that provider `sp` built on `day`."""
         in_effect, fault, act = False, None, None
         try:
             act = decode_act(raw)
@@ -76,7 +76,7 @@ class Governance:
                     self._retire_all(connection, act.sp, position)
 
     def shred_again(self, connection: sqlite3.Connection, *leis: str) -> None:
-        """Carry out what institutions have ordered before this node could read what it is about."""
+        """Repeat these institutions' orders to destroy days, for data that has become readable since."""
         for lei in leis:
             for day in self._register.shredded.get(lei, ()):
                 self._shred(connection, self._register.shredded_at(lei, day), lei, day)
@@ -84,12 +84,12 @@ class Governance:
     def shred_now(
         self, connection: sqlite3.Connection, position: int, lei: str, day: datetime.date, contract: Contract
     ) -> None:
-        """Destroy a day whose contract is there, unless a relationship of the institution is held."""
+        """Destroy an institution's day, or defer that while one of its relationships is on hold."""
         if not self._deferral.hold_shred(connection, position, lei, day):
             self._shredding.take(connection, lei, day, contract)
 
     def announced(self, connection: sqlite3.Connection, sp: str, entry: DayKeysEntry) -> None:
-        """Take the keys that an SP announces for an institution's coming days."""
+        """Store the public keys that a provider announces for an institution's coming days."""
         try:
             for number, key in enumerate(entry.keys):
                 day = entry.first_day + datetime.timedelta(days=number)

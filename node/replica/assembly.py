@@ -1,4 +1,4 @@
-"""Puts together what applies the ledger to a store: for the running node and for audits."""
+"""Wire together the components that apply the ledger to a store, for a running node and for audits."""
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
@@ -60,7 +60,7 @@ async def applying(
     make_handlers: MakeHandlers | None = None,
     judges: Sequence[Worker] = (),
 ) -> tuple[dict[str, Client], Deliveries, Handlers, Replica]:
-    """What applies the ledger to the store, and queues what clients are to hear."""
+    """Build the clients, delivery queue, entry handlers and replica, and apply deferred entries."""
     register = Register(network)
     known = await store.write(lambda connection: stored_register(connection, network).now)
     clients = {c.name: client_of(c, known, settings.provider_bic) for c in settings.clients}
@@ -99,7 +99,7 @@ def handlers_for(
     deliveries: Deliveries,
     contracts: Mapping[str, Contract] | None = None,
 ) -> Handlers:
-    """What entries are handed to. contracts: by id, those of this release if not given."""
+    """Build the handlers of ledger entries. contracts: by id; defaults to those of this release."""
     keys = ring.keys
     secrets = DaySecrets(sp, register, ring)
     records = Records()
@@ -138,5 +138,5 @@ def handlers_for(
 
 
 def today_by(network: Network, clock: Clock) -> Callable[[], date]:
-    """The business day now, as the network counts days."""
+    """Return a function that gives the current date in the network's time zone."""
     return lambda: on_the_clock(clock(), network.time_zone).date()

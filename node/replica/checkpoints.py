@@ -1,7 +1,7 @@
-"""Checkpoints: each node signs what it has come to, and compares what the others have signed.
+"""Sign checkpoints of this node's ledger state, and compare those that other members have signed.
 
-A node signs when there has been traffic since it last did: the size that another has signed already, where
-that covers all of it, so that one text gathers several signatures; else the size that it is at.
+A node signs after new traffic. It picks a size that another member has signed if that covers all the traffic,
+so that one checkpoint gathers several signatures; otherwise its own size.
 """
 
 import sqlite3
@@ -36,7 +36,7 @@ _lines = FewLines(log)
 
 
 class Checkpoints:
-    """Signs and compares. Used by the writer's thread alone."""
+    """Signs this node's ledger checkpoints and verifies other members'. Writer thread only."""
 
     def __init__(self, sp: str, register: Register, key: BlockKey) -> None:
         self._sp = sp
@@ -47,21 +47,21 @@ class Checkpoints:
         self._traffic = 0
 
     def learn_stored(self, connection: sqlite3.Connection) -> None:
-        """Take up where the store is."""
+        """Load from the store the ledger size that the next checkpoint must cover."""
         self._traffic = int(setting(connection, "traffic") or 0)
 
     def seen(self, position: int) -> None:
-        """Note an entry that is no checkpoint: there is something to sign."""
+        """Note an entry other than a checkpoint, which the next checkpoint must cover."""
         self._traffic = position + 1
 
     def finish(self, connection: sqlite3.Connection) -> None:
-        """Keep what has been noted, in the transaction of what it is about."""
+        """Store the size that the next checkpoint must cover, in the batch's transaction."""
         keep_setting(connection, "traffic", str(self._traffic))
 
     def take(
         self, connection: sqlite3.Connection, sp: str, position: int, block_first: int, entry: CheckpointEntry
     ) -> None:
-        """Compare a checkpoint from a block of `sp` whose first entry is at `block_first`."""
+        """Record a provider's checkpoint, and raise an alarm if it differs from this node's ledger."""
         try:
             said, signed = self._opened(entry.note, sp)
         except CheckpointInvalidError as error:
@@ -119,7 +119,7 @@ class Checkpoints:
         return largest > own and not has_majority
 
     def is_overdue(self, connection: sqlite3.Connection) -> bool:
-        """Whether so much of it has gathered that it is to be signed at once."""
+        """Return whether so many entries are unsigned that a checkpoint is due at once."""
         return self._traffic - max(self._queued, signed_size(connection, self._sp)) >= ENTRIES_PER_CHECKPOINT
 
     def sign(self, connection: sqlite3.Connection) -> None:

@@ -1,4 +1,4 @@
-"""What members say of entries that leaned on a destroyed day: found, compared, and missed where it lacks."""
+"""Collect and compare members' judgements of entries whose matching depended on a destroyed day."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -21,7 +21,7 @@ log = structlog.get_logger(__name__)
 
 
 class JudgementsOfDestroyedDays:
-    """Used by the writer's thread alone."""
+    """Reads members' judgements of entries that depended on a destroyed day. Writer thread only."""
 
     def __init__(self, register: Register, secrets: DaySecrets) -> None:
         self._register = register
@@ -30,7 +30,7 @@ class JudgementsOfDestroyedDays:
     def check(
         self, connection: sqlite3.Connection, sp: str, position: int, plaintext: bytes, secret: DaySecret
     ) -> None:
-        """Compare what stood sealed at `position` in a block of `sp` with what this node knows."""
+        """Compare a provider's decrypted judgements with this node's, and flag contradictions."""
         said = self._read(sp, position, plaintext, secret)
         if said is None or self._secrets.has_gaps(secret.broker, secret.investor):
             return
@@ -40,7 +40,7 @@ class JudgementsOfDestroyedDays:
     def judgements(
         self, connection: sqlite3.Connection, since: int, before: int, sides: Relationship
     ) -> dict[int, EntryJudgement]:
-        """What members have said of entries from `since` on, by position, where they agree."""
+        """Return by position the judgements from `since` on that no member contradicts."""
         found: dict[int, EntryJudgement] = {}
         unlike: dict[int, str] = {}
         for _, sp, said in self._all(connection, since, before, sides):
@@ -53,7 +53,7 @@ class JudgementsOfDestroyedDays:
         return found
 
     def mark_unknown(self, connection: sqlite3.Connection, before: int, sides: Relationship) -> None:
-        """Say no more how trades stand that were open before a destroyed day of which nobody has said it."""
+        """Mark as unknown the trades open before a destroyed day that no member's judgements cover."""
         last = max((position for position, *_ in self._all(connection, 0, before, sides)), default=-1)
         for day, following in self._secrets.gaps(connection, *sides):
             orders = [

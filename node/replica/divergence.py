@@ -1,9 +1,7 @@
-"""Where two nodes' ledgers part: found by asking the other node for hashes of its tree, half by half.
+"""Find where two nodes' ledgers diverge, by bisecting the other node's Merkle tree.
 
-    answer_hash        this node's answer to others
-    Divergence         looks for the place once a checkpoint has shown that there is one
-
-What is asked and answered are hashes and positions alone, which say nothing about messages.
+The search starts once a checkpoint has shown a difference. Only hashes and positions are exchanged, which
+reveal nothing about messages.
 """
 
 import asyncio
@@ -27,7 +25,7 @@ log = structlog.get_logger(__name__)
 
 
 class PeerAnswerError(Exception):
-    """Another node's answer is none."""
+    """Another node's response to a hash request is invalid."""
 
 
 class Divergence:
@@ -39,7 +37,7 @@ class Divergence:
         self._ledger = ledger
 
     async def run(self) -> None:
-        """Answer others, and look when there is something to find, until cancelled."""
+        """Serve other nodes' hash requests and search for divergences, until cancelled."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._ledger.answer(self._sp, self._answer), name="hashes for others")
             group.create_task(self._look(), name="search for differences")
@@ -78,7 +76,7 @@ class Divergence:
 
 
 def answer_hash(connection: sqlite3.Connection, question: bytes) -> bytes:
-    """The hash of a perfect subtree of this node's tree; nothing where the question is none."""
+    """Return the requested subtree hash of this node's ledger; empty if the request is invalid."""
     try:
         height, number, size = cbor.as_record(cbor.decode(question), int, int, int)
     except cbor.CborInvalidError:

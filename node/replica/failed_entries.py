@@ -1,4 +1,4 @@
-"""Sets aside a ledger entry that raises an exception, where nothing that is attested rests on it."""
+"""Set aside a ledger entry that raises an exception, if no attested result depends on it."""
 
 import sqlite3
 from collections.abc import Callable
@@ -18,7 +18,7 @@ _SELF_CONTAINED = {
 def apply_or_set_aside(
     connection: sqlite3.Connection, kind: EntryKind, position: int, apply: Callable[[], None]
 ) -> None:
-    """Call `apply` for a sealed entry. Errors of keys and of the store pass, as do those of other kinds."""
+    """Call `apply`; set a failing note, user action or custodian response aside. Other errors pass."""
     if kind not in _SELF_CONTAINED:
         apply()
         return

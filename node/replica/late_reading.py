@@ -1,4 +1,4 @@
-"""What stands sealed in the archive and was passed over when it came: this node could not judge it then."""
+"""Read archived encrypted entries that this node could not process when they arrived."""
 
 import sqlite3
 from collections.abc import Iterable, Iterator
@@ -22,7 +22,7 @@ _HOLDING = (
 
 
 class Sealed(NamedTuple):
-    """A sealed entry in its place. block_first: the position of its block's first. time: of the ledger."""
+    """An encrypted entry from the archive, with its position, its block's first one and ledger time."""
 
     sp: str
     position: int
@@ -32,7 +32,7 @@ class Sealed(NamedTuple):
 
 
 def sealed_between(connection: sqlite3.Connection, since: int, before: int) -> Iterator[Sealed]:
-    """All sealed entries of counted blocks, from position `since` up to the one before `before`, in order."""
+    """Yield in order the encrypted entries of valid blocks from position `since` to `before` - 1."""
     rows = connection.execute(
         "SELECT first, block, time, sequence FROM archive"
         " WHERE fault IS NULL AND first < ? AND first + entries > ? ORDER BY sequence",
@@ -50,7 +50,7 @@ def sealed_between(connection: sqlite3.Connection, since: int, before: int) -> I
 
 
 def entry_at(connection: sqlite3.Connection, position: int) -> tuple[Block, int, bytes]:
-    """The block that holds an entry, its time by the ledger, and the entry."""
+    """Return the block that holds a ledger position, its ledger time, and the entry's bytes."""
     first, raw, time, sequence = connection.execute(_HOLDING, (position,)).fetchone()
     with closing(SealedDays(connection)) as days:
         block = archived_block(raw or days.content(BLOCKS, sequence))
@@ -58,7 +58,7 @@ def entry_at(connection: sqlite3.Connection, position: int) -> tuple[Block, int,
 
 
 def judged_upto(connection: sqlite3.Connection, key_ids: Iterable[bytes]) -> int:
-    """The position after the last that was judged, or waits to be, of what these secrets open; 0: none."""
+    """Return the position after the last matched or deferred entry under these secrets; 0 if none."""
     found = 0
     for key_id in sorted(key_ids):
         query = "SELECT COALESCE(MAX(position), -1) FROM deferred WHERE key_id = ?"
@@ -68,20 +68,20 @@ def judged_upto(connection: sqlite3.Connection, key_ids: Iterable[bytes]) -> int
 
 
 def granted_secrets(connection: sqlite3.Connection) -> frozenset[bytes]:
-    """The key ids of the secrets that this node was granted: others have judged what they open."""
+    """Return the ids of day secrets granted to this node, whose entries other nodes have matched."""
     query = "SELECT key_id FROM day_key WHERE substr(entry, 2, 1) = ?"
     return frozenset(key_id for (key_id,) in each(connection, query, bytes([EntryKind.GRANT])))
 
 
 class Unread(NamedTuple):
-    """Where a store goes on to look for what an earlier release passed over: after a sequence, up to one."""
+    """The block sequences still to be scanned for entries that an older release skipped."""
 
     after: int
     upto: int
 
 
 def unread(connection: sqlite3.Connection) -> Unread | None:
-    """What is still to be looked through; None where nothing is."""
+    """Return the blocks still to be scanned for entries an older release skipped; None if done."""
     kept = setting(connection, _UNREAD)
     if kept is not None:
         after, upto = map(int, kept.split())
@@ -97,14 +97,14 @@ def unread(connection: sqlite3.Connection) -> Unread | None:
 
 
 def note_unread(connection: sqlite3.Connection, left: Unread) -> None:
-    """Keep what is still to be looked through."""
+    """Store the range of blocks still to be scanned for skipped entries."""
     keep_setting(connection, _UNREAD, f"{left.after} {left.upto}")
 
 
 def passed_over(connection: sqlite3.Connection, after: int, upto: int) -> Iterator[tuple[Block, int, int]]:
-    """Blocks that may hold what released nodes passed over, after one and up to another.
+    """Yield the blocks in a range that may hold entries of kinds that older releases skipped.
 
-    Each with the position of its first entry, and its time.
+    Each comes with the position of its first entry and its ledger time.
     """
     kinds = (kind for kind in EntryKind if kind >= EntryKind.WORD or kind is EntryKind.DOCUMENT)
     begins = [bytes([0x85, kind, SUITE, 0x58, 0x20]) for kind in kinds]

@@ -1,4 +1,4 @@
-"""What of a batch of blocks judges can decide, found before anything of it is stored."""
+"""Select the entries of a batch that match workers can process, before the batch is stored."""
 
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
@@ -15,7 +15,7 @@ WORTH_JUDGING = 8  # entries: fewer are decided sooner by the writer itself
 
 
 class Reached(NamedTuple):
-    """How far a node is, or will be. size: in entries. numbers: the last block of each SP."""
+    """A point in the ledger: block sequence, size in entries, each provider's last block, and time."""
 
     sequence: int
     size: int
@@ -24,7 +24,7 @@ class Reached(NamedTuple):
 
 
 class Ahead(NamedTuple):
-    """The entries, each with what opens it. rests_on: see EntryApplier.rests_on. after: all of the batch."""
+    """A batch's entries for match workers, with their secrets and the cursor after the batch."""
 
     entries: Sequence[tuple[SealedAt, DaySecret]]
     rests_on: object
@@ -32,9 +32,9 @@ class Ahead(NamedTuple):
 
 
 class Judged(NamedTuple):
-    """What judges have come to. It counts as long as the writer has not changed what it rests on.
+    """Match workers' rows for a batch, valid while the writer's state token equals `rests_on`.
 
-    after: where the node is with it.
+    after: the ledger cursor after the batch.
     """
 
     rows: Rows
@@ -43,14 +43,14 @@ class Judged(NamedTuple):
 
 
 def is_worth_looking(batch: Sequence[tuple[int, bytes]]) -> bool:
-    """Whether a batch can hold so many entries that are sealed."""
+    """Return whether a batch has enough bytes to hold the fewest entries worth sending to workers."""
     return sum(len(raw) for _, raw in batch) >= WORTH_JUDGING * SIZE_CLASS_MIN
 
 
 def look_ahead(
     application: EntryApplier, before: Reached, batch: Sequence[tuple[int, bytes]]
 ) -> Ahead | None:
-    """None where the writer is to decide all that the batch holds. before: where the node is without it."""
+    """Select a batch's entries for match workers; None if the writer should apply all of it."""
     register: Register = application.register
     sequence, size, numbers, time = before.sequence, before.size, dict(before.numbers), before.time.copy()
     found = list[tuple[SealedAt, DaySecret]]()

@@ -1,8 +1,8 @@
-"""Blocks that do not count: what people are told of them, and what is kept.
+"""Raise alarms for invalid blocks, and decide how much of them to archive.
 
-Whoever runs a server of the cluster can put any bytes on the ledger, as many as he likes. So alarms, lines of
-the log and kept bytes are bounded here. The place and the digest of each block are always kept: they are part
-of what members sign when they rebuild the stream.
+Any operator of a cluster server can put unlimited bytes on the ledger, so alarms, log lines and stored bytes
+are bounded. Each block's position and digest are always stored: members sign them when they rebuild the
+stream.
 """
 
 import sqlite3
@@ -36,7 +36,7 @@ _KEPT, _MALFORMED = "bytes of passed over blocks", "malformed blocks"  # setting
 
 
 class PassedOverBlocks:
-    """Tells and keeps. Used by the writer's thread alone. keeps_all: for an archive that is only compared."""
+    """Reports and archives invalid blocks; all bytes if `keeps_all`. Writer thread only."""
 
     def __init__(self, *, keeps_all: bool) -> None:
         self._keeps_all = keeps_all
@@ -45,10 +45,9 @@ class PassedOverBlocks:
     def was_under_way(
         self, connection: sqlite3.Connection, register: Register, raw: bytes, reason: BlockFault
     ) -> bool:
-        """Whether its author had this block under way when the members voted on the author's key.
+        """Return whether a block was already in transit when the members replaced its author's key.
 
-        It has the key that counted until then. Only one block can have been under way: for any other with
-        that key somebody must be asked.
+        Such a block is signed with the former key. Only one can be; any other needs investigating.
         """
         if reason is not BlockFault.KEY:  # a member that was removed has none
             return False
@@ -70,7 +69,7 @@ class PassedOverBlocks:
     def unsigned(
         self, connection: sqlite3.Connection, sequence: int, error: BlockInvalidError, day: str
     ) -> None:
-        """Tell of bytes that are no member's block. day: of the ledger."""
+        """Raise a rate-limited alarm for bytes that are no member's block. day: by ledger time."""
         if error.reason in _EVIDENCE:
             text = CodedText("alarm_invalid_block", sequence=sequence, reason=error)
             _raise_few(connection, "block", str(sequence), text, day)
@@ -84,7 +83,7 @@ class PassedOverBlocks:
     def conflicting(
         self, connection: sqlite3.Connection, first: int, sequence: int, block: Block, day: str
     ) -> None:
-        """Tell that a member has signed two blocks with one number."""
+        """Raise an alarm because a member has signed two blocks with the same number."""
         text = CodedText("alarm_two_blocks", sp=block.sp, number=block.seq, first=first, second=sequence)
         _raise_few(connection, f"two blocks/{block.sp}", str(block.seq), text, day)
 
@@ -94,7 +93,7 @@ class PassedOverBlocks:
         self._lines.warning("block passed over", sequence=sequence, sp=sp, seq=seq, fault=fault)
 
     def kept(self, connection: sqlite3.Connection, raw: bytes, fault: str) -> bytes:
-        """What the archive is to have of a block."""
+        """Return the bytes to archive for an invalid block: a stub once the size limit is reached."""
         if self._keeps_all or fault not in _ANYBODYS:
             return raw
         volume = int(setting(connection, _KEPT) or 0) + len(raw)
@@ -105,7 +104,7 @@ class PassedOverBlocks:
 
 
 def former_key(register: Register, sp: str) -> Ed25519PublicKey | None:
-    """The key that an SP signed with before the members' last vote on it; None where there was none."""
+    """Return the key that a provider signed with before its last key change, or None."""
     now = register.signing_keys.get(sp)
     past = [signing_public_key(text) for text in register.past_keys(sp)]
     return next((key for key in reversed(past) if key != now), None)

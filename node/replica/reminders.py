@@ -1,10 +1,8 @@
-"""Deadlines at a node: when ledger time has passed one, it has the contract tell what is open.
+"""Submit reminders that make the matching report open trades once ledger time passes a deadline.
 
-    Reminders.look(connection) -> whether there may be more to do at once
-
-What is due follows from the state and the time alone. By ledger time it is said, sealed, for one of the two
-sides; by this node's clock alone it has ledger time moved on first, by an entry that every member answers
-with a checkpoint, and that again only after longer and longer pauses.
+State and time alone decide what is due. If ledger time has passed the deadline, a reminder is queued on
+behalf of one party. If only this node's clock has, it first advances ledger time with an entry that every
+member answers with a checkpoint, and repeats that with growing pauses.
 """
 
 import datetime
@@ -30,7 +28,7 @@ log = structlog.get_logger(__name__)
 
 
 class Reminders:
-    """Used by the writer's thread alone. clock: this node's, as its blocks have it."""
+    """Queues reminders for passed deadlines. clock: the one that times blocks. Writer thread only."""
 
     def __init__(self, sp: str, handlers: Handlers, clock: Clock) -> None:
         self._sp = sp
@@ -42,7 +40,7 @@ class Reminders:
         self._silent_until = 0
 
     def look(self, connection: sqlite3.Connection) -> bool:
-        """Say what is due; whether anything was."""
+        """Queue the reminders that are due, and return whether there were new ones."""
         told, now = stored_time(connection), self._clock()
         due = list(self._due(connection, told)) if told else []
         new = [reminder for reminder in due if reminder not in self._said]

@@ -1,8 +1,8 @@
-"""From the ledger to the state: each block checked, archived and applied, in order, the same at every node.
+"""Check, archive and apply each ledger block in order, identically at every node.
 
-One transaction holds the archived blocks, the tree, the contracts' state, the outcomes, the deliveries and
-the cursor: a crash leaves all of a batch or nothing. What must not be applied is archived with its fault and
-passed over, by the same rule at every node; a gap in the sequence stops this node.
+One transaction holds the archived blocks, Merkle tree, matching state, outcomes, deliveries and cursor, so a
+crash leaves all of a batch or nothing. An invalid block is archived with its fault and skipped, by the same
+rule at every node. A gap in the sequence stops this node.
 """
 
 import asyncio
@@ -56,7 +56,7 @@ _STATE_TO_COME = bytes(32)
 
 
 class Progress:
-    """The way from where a node was to where the ledger is. watcher: told of each step."""
+    """Logs a node's progress in catching up with the ledger, and reports each step to `watcher`."""
 
     def __init__(self, watcher: Watcher = lambda _, __: None) -> None:
         self._watcher = watcher
@@ -64,7 +64,7 @@ class Progress:
         self._began = self._shown = 0.0
 
     def begin(self, start: int, target: int) -> None:
-        """Sequences from `start` to `target` are to be applied."""
+        """Start tracking the catch-up from block sequence `start` to `target`."""
         self._start, self._target = start, target
         self._began = self._shown = time.monotonic()
         self._watcher(start, target)
@@ -72,7 +72,7 @@ class Progress:
             log.info("catching up", blocks=target - start)
 
     def note(self, sequence: int) -> None:
-        """All up to `sequence` is applied."""
+        """Report that all blocks up to `sequence` are applied."""
         if sequence > self._target:
             return
         self._watcher(sequence, self._target)
@@ -89,7 +89,7 @@ class Progress:
             )
 
     def end(self, sequence: int) -> None:
-        """The ledger is reached."""
+        """Log that the node has caught up, if it was far behind."""
         blocks = sequence - self._start
         if blocks >= WORTH_TELLING_BLOCKS:
             seconds = time.monotonic() - self._began
@@ -103,7 +103,7 @@ class Progress:
 
 @dataclass(frozen=True, slots=True)
 class Head:
-    """How far this node has applied. size: in entries. root: of the tree over them, hexadecimal."""
+    """The last applied block's sequence, the number of entries, and their Merkle root in hex."""
 
     sequence: int
     size: int
@@ -363,7 +363,7 @@ def _batch(first: tuple[int, bytes], queue: "asyncio.Queue[tuple[int, bytes]]") 
 
 
 def head(connection: sqlite3.Connection) -> Head:
-    """How far the store has come."""
+    """Return how far the store has applied the ledger."""
     text = setting(connection, "head")
     if text is None:
         return Head(0, 0, EMPTY_ROOT.hex())

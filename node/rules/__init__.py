@@ -1,1 +1,1 @@
-"""Rules that a broker and an asset manager agree on: a document is read, described, checked and tried."""
+"""Matching rules agreed by a broker and an asset manager: loading, describing, checking and trying them."""

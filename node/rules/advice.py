@@ -1,4 +1,4 @@
-"""What in a rules document is not wrong, and yet to be looked at before both sides sign it."""
+"""Warnings about rules that are valid but should be reviewed before both sides sign them."""
 
 from collections.abc import Iterator
 from decimal import Decimal
@@ -12,15 +12,15 @@ from node.rules.description import number, rate_words
 from node.rules.document import RulesDocument
 
 Advice = tuple[str, str]
-"""A place of the document, and a sentence."""
+"""A location in the rules document, and a warning about it."""
 
-COMMISSION_RATE_MAX = Decimal("0.03")  # more than any table that is published
-TAX_RATE_MAX = Decimal("0.25")  # of no country's consumption tax
+COMMISSION_RATE_MAX = Decimal("0.03")  # above any published commission table
+TAX_RATE_MAX = Decimal("0.25")  # above any country's consumption tax
 PERCENT_MAX = 1
 
 
 def advice_on(document: RulesDocument) -> Iterator[Advice]:
-    """All of it, with places as in the document."""
+    """Yield warnings about valid but questionable rules, each with its location in the document."""
     rules = document.rules
     found = (_compared, _speaking, _calculating, _commission, _charges)
     for place, text in (each for advise in found for each in advise(rules)):
@@ -69,13 +69,13 @@ def _deviation(field: str, tolerance: Tolerance) -> Iterator[str]:
 
 
 def _speaking(rules: Rules) -> Iterator[Advice]:
-    """Where no side could wait for the other's figures."""
+    """Warn where `own_figures_first` has no effect."""
     if rules.agreeing.own_figures_first and not rules.agreeing.speaks_first:
         yield "agreeing.own_figures_first", "this has no effect: only one side calculates by these rules"
 
 
 def _calculating(rules: Rules) -> Iterator[Advice]:
-    """Where the rules ask for the shared calculation and there is nothing to calculate by."""
+    """Warn where the rules need the shared calculation but have no commission table."""
     if rules.commission is not None:
         return
     text = "this needs the shared calculation, which needs a commission table: add [rules.commission]"
@@ -133,7 +133,7 @@ def _tariff(tariff: Tariff) -> Iterator[Advice]:
 
 
 def _falling(tariff: Tariff, border: Decimal) -> Iterator[str]:
-    """Where a larger trade pays less than a smaller one."""
+    """Warn where a larger trade pays less commission than a smaller one."""
     below, above = (charge_of(tariff, border + more, Decimal(0)) for more in (0, 1))
     if tariff.applied is Bands.WHOLE and above < below:
         text = f"just above {number(border)} the commission falls from {number(below)} to {number(above)}"
@@ -166,6 +166,6 @@ def _fee(place: str, fee: FeeRule) -> Iterator[Advice]:
 
 
 def _minor(amount: Decimal | None) -> Iterator[str]:
-    """Amounts are in the currency of the trade, whichever that is."""
+    """Warn of an amount with decimals, which yen do not have."""
     if amount is not None and amount % 1:
         yield f"{number(amount)} has decimals, but yen have none: use it for other currencies only"

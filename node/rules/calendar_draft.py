@@ -1,8 +1,6 @@
-"""A market's closed days from a library of public holidays: a draft, for people to compare and correct.
+"""Drafting a market's closed days from a public holiday library, for people to review and correct.
 
-    seeded("JPX", 2026, 2028) -> Seed        as_toml(seed) -> what a plan or a network file takes
-
-No contract and no node asks a library for a date: what the network's members have agreed on is the calendar.
+Nodes and contracts never consult the library: only the calendar that the members agreed on counts.
 """
 
 from collections.abc import Callable, Mapping
@@ -16,7 +14,7 @@ from adapters.errors import YakujoError
 from canonical.calendar import Calendar
 
 YEARS_MAX = 20
-_FIRST_YEAR = 2007  # holidays of the years before were others; the library knows them, nobody needs them
+_FIRST_YEAR = 2007  # earlier years had other holidays, and are not needed
 _LAST_YEAR = 2099  # formulas of the equinoxes hold until then
 _SATURDAY = 5
 _NEW_YEAR = {(1, 1): "年始休業日", (1, 2): "年始休業日", (1, 3): "年始休業日", (12, 31): "年末休業日"}
@@ -25,12 +23,12 @@ ClosedDays = Mapping[date, str]
 
 
 class CalendarSeedError(YakujoError):
-    """A calendar cannot be drafted; the text says what to do."""
+    """A market calendar cannot be drafted; the message gives the remedy."""
 
 
 @dataclass(frozen=True, slots=True)
 class Seed:
-    """A drafted calendar. reasons: why each day is closed. source: what it was made of, as sentences."""
+    """A drafted market calendar. reasons: why each day is closed. source: a description of the data used."""
 
     calendar: Calendar
     reasons: dict[date, str]
@@ -83,7 +81,7 @@ _DRAFTS = {
 
 
 def seeded(name: str, first_year: int, last_year: int) -> Seed:
-    """The calendar of a market for whole years. Raises CalendarSeedError."""
+    """Draft the named market's calendar for a range of whole years. Raises CalendarSeedError."""
     draft = _DRAFTS.get(name)
     if draft is None:
         known = ", ".join(_DRAFTS)
@@ -101,7 +99,7 @@ def seeded(name: str, first_year: int, last_year: int) -> Seed:
 
 
 def as_toml(seed: Seed) -> str:
-    """The calendar as a plan or a network file takes it, with the reason beside each day."""
+    """Format a drafted calendar as TOML for a plan or network file, with each closed day's reason."""
     calendar = seed.calendar
     days = "".join(f"    {day.isoformat()}, # {seed.reasons[day]}\n" for day in calendar.closed)
     return (

@@ -1,9 +1,4 @@
-"""A rules document for people: each rule in the trade's words, and what changes from one document to another.
-
-lines_of(rules)           places and sentences, in the order of the document
-shown(document)           the same, with whether the document states each or leaves it to its default
-differences(old, new)     the rules that change
-"""
+"""Plain-English descriptions of a rules document, and of the changes between two documents."""
 
 from collections.abc import Iterator, Sequence
 from decimal import Decimal
@@ -33,7 +28,7 @@ from node.base.toml_files import place_of
 from node.rules.document import RulesDocument
 
 Line = tuple[str, str]
-"""A place, and what holds there."""
+"""A rule's location in the document, and its description."""
 
 WAYS = {
     Way.CENTRAL_MATCHING: "central matching: both sides calculate, the nodes compare",
@@ -74,7 +69,7 @@ HEAD = ("broker", "investor", "version", "from_trade_date")
 
 
 def lines_of(rules: Rules) -> Iterator[Line]:
-    """All of it, in the order of the document."""
+    """Yield the location and English description of every rule, in document order."""
     agreeing, compare = rules.agreeing, rules.compare
     yield "agreeing.way", WAYS[agreeing.way]
     affirmed = "a confirmation is affirmed automatically if the shared calculation gives the same figures"
@@ -125,7 +120,7 @@ def lines_of(rules: Rules) -> Iterator[Line]:
 
 
 def tolerance_words(tolerance: Tolerance) -> str:
-    """How one field is compared."""
+    """Describe in English how one field is compared between the two sides."""
     holds = HOLDERS[tolerance.holds]
     match tolerance.code:
         case Code.EXCT:
@@ -147,17 +142,17 @@ def tolerance_words(tolerance: Tolerance) -> str:
 
 
 def number(value: Decimal | None) -> str:
-    """A figure with separators: 50,000,000."""
+    """Format a decimal with thousands separators, such as 50,000,000."""
     return f"{Decimal(plain(value or Decimal(0))):,f}"
 
 
 def rate_words(rate: Decimal) -> str:
-    """A rate as practitioners say it: 0.1 % (10 bp)."""
+    """Format a rate in percent and basis points, such as 0.1 % (10 bp)."""
     return f"{plain(rate * 100)} % ({plain(rate * 10_000)} bp)"
 
 
 def spread_words(spread: Spread) -> str:
-    """How a charge on the block becomes the funds'."""
+    """Describe in English how a block-level charge is divided among the funds."""
     by = "quantity" if spread.by is By.QUANTITY else "gross amount"
     rest = (
         REMAINDERS[spread.remainder]
@@ -168,7 +163,7 @@ def spread_words(spread: Spread) -> str:
 
 
 def tariff_words(tariff: Tariff) -> str:
-    """For which orders, and how much."""
+    """Describe in English which orders a commission tariff covers and what it charges."""
     order = f"{tariff.order_format} orders" if tariff.order_format else "orders of any format"
     where = f"on {tariff.venue}" if tariff.venue else "anywhere"
     bands = "; ".join(_band(tariff, place) for place in range(len(tariff.bands)))
@@ -237,7 +232,7 @@ def _fees(fees: tuple[FeeRule, ...]) -> Iterator[Line]:
 
 
 class RuleShown(PrintedModel):
-    """One rule. stated: whether the document says so, or leaves it out and has the default."""
+    """One rule in English. stated: the document sets it explicitly rather than using the default."""
 
     place: str
     text: str
@@ -245,14 +240,14 @@ class RuleShown(PrintedModel):
 
 
 class DocumentShown(PrintedModel):
-    """A document and its rules. document: as it can be read by programs."""
+    """A rules document as JSON data, with an English description of each rule."""
 
     document: dict[str, Any]
     rules: tuple[RuleShown, ...]
 
 
 class RuleDifference(PrintedModel):
-    """A rule that changes. before, after: None where there is no such rule."""
+    """A rule that differs between two documents. before, after: None if that document lacks it."""
 
     place: str
     before: str | None
@@ -260,7 +255,7 @@ class RuleDifference(PrintedModel):
 
 
 def shown(document: RulesDocument) -> DocumentShown:
-    """All rules of a document, those that it leaves out too."""
+    """Describe every rule of a document, including those left at their defaults."""
     rules = tuple(
         RuleShown(place=place, text=text, stated=_is_stated(document.rules, place))
         for place, text in lines_of(document.rules)
@@ -282,7 +277,7 @@ def _is_stated(rules: Rules, place: str) -> bool:
 
 
 def gathered(rules: Sequence[RuleShown]) -> Iterator[RuleShown]:
-    """Fields of one level that are compared in the same way as one line: compare.fund: side, instrument."""
+    """Merge the fields of a level that are compared alike into one line: compare.fund: side, instrument."""
     fields: dict[tuple[str, str, bool], list[str]] = {}
     for rule in rules:
         if rule.place.startswith("compare."):
@@ -299,9 +294,9 @@ def gathered(rules: Sequence[RuleShown]) -> Iterator[RuleShown]:
 
 
 def differences(old: RulesDocument, new: RulesDocument) -> tuple[RuleDifference, ...]:
-    """Each rule that is another one in the new document, whether stated or by default, and the head.
+    """Return the rules and header fields that differ between two documents, defaults included.
 
-    What has no effect on either side of the change, such as the spread of a charge on the fund, is named too.
+    Changes without effect, such as the spread of a charge that is made per fund, are listed too.
     """
     found = list(_different(_words(old), _words(new)))
     told = tuple(difference.place for difference in found)

@@ -1,4 +1,4 @@
-"""A rules document: what a broker and an investor agree on, in one TOML file that both can read.
+"""The rules document: a TOML file with the matching rules that a broker and an investor agree on.
 
     broker = "…"                      LEI of each side
     investor = "…"
@@ -26,11 +26,11 @@ SIZE_BYTES_MAX = 1024 * 1024
 
 
 class RulesDocumentError(YakujoError):
-    """A file cannot be used as what it should be; the message says what to change, one line each."""
+    """A rules document or sample trade file is invalid. The message has one line per error."""
 
 
 class RulesDocument(Canonical):
-    """One version of a relationship's rules."""
+    """One version of the matching rules between a broker and an investor, with its first trade date."""
 
     broker: Lei
     investor: Lei
@@ -48,10 +48,10 @@ class RulesDocument(Canonical):
 
 
 def load_rules(path: Path) -> RulesDocument:
-    """The document in `path`. Raises RulesDocumentError with all that is wrong."""
+    """Load the rules document in `path`. Raises RulesDocumentError listing all errors."""
     return made_of(RulesDocument, read_tree(path), RulesDocumentError, f"{path}: ")
 
 
 def read_tree(path: Path) -> dict[str, Any]:
-    """A TOML file that is no larger than rules may be. Raises RulesDocumentError."""
+    """Parse a TOML file of at most SIZE_BYTES_MAX. Raises RulesDocumentError."""
     return tables_in(path, RulesDocumentError, SIZE_BYTES_MAX)

@@ -1,4 +1,4 @@
-"""Whether rules ask for more than the matching version that judges by them has."""
+"""A check that the active matching version supports what a rules document asks for."""
 
 from canonical.contracts import SPEAKING_FIRST
 from canonical.rules import Rules
@@ -7,9 +7,9 @@ _KEY = "own_figures_first"
 
 
 def version_missing(rules: Rules, contract: str | None) -> str | None:
-    """What rules ask for in vain, as a sentence that says what to do; None where there is nothing.
+    """Return an error text if the rules need a newer matching version than the active one, else None.
 
-    contract: the name or id of the version that judges; None where matching is stopped.
+    contract: the name or id of the active version; None if matching is stopped.
     """
     if not rules.agreeing.own_figures_first or (contract or "").partition(":")[0] in SPEAKING_FIRST:
         return None

@@ -1,4 +1,4 @@
-"""A trade calculated by a rules document, to see what the rules come to before they are signed.
+"""Calculating a sample trade under a rules document, to preview the rules before they are signed.
 
 The trade is a TOML file (conf/trade.toml), or a canonical message in JSON that has quantities per fund.
 """
@@ -41,14 +41,14 @@ def _account(value: Any) -> Any:
 
 
 class TriedExecution(Canonical):
-    """One execution of the block."""
+    """One execution of a sample trade's block."""
 
     quantity: Units
     price: UnitPrice
 
 
 class TriedFund(Canonical):
-    """One fund. quantity: what it gets; or ordered: what it wanted, and the rules split what was done."""
+    """A fund of a sample trade. quantity: its allocation; or ordered: its order, which the rules allocate."""
 
     account: Annotated[FundAccount, BeforeValidator(_account)]
     quantity: Units | None = None
@@ -58,7 +58,7 @@ class TriedFund(Canonical):
 
 
 class TriedTrade(Canonical):
-    """A trade in a file. quantity and price, or executions. isin, calendar: for the settlement date."""
+    """A trade for previewing rules: quantity and price, or executions. isin, calendar: for settlement."""
 
     side: Side
     trade_date: datetime.date
@@ -83,7 +83,7 @@ class TriedTrade(Canonical):
 
 
 class Trial(PrintedModel):
-    """What a trade comes to. problems: why there is no result, or no settlement date."""
+    """A sample trade's calculated figures and settlement date. problems: why either is missing."""
 
     settlement_date: datetime.date | None = None
     calculation: Calculation | None = None
@@ -91,7 +91,7 @@ class Trial(PrintedModel):
 
 
 class _Tried(NamedTuple):
-    """What is calculated. isin, calendar: where the trade brings them."""
+    """The deal to calculate, with the ISIN and calendar if the trade file has them."""
 
     deal: Deal | Problem
     isin: str | None
@@ -105,11 +105,10 @@ def try_trade(
     calendars: tuple[Calendar, ...] = (),
     markets: tuple[Market, ...] = (),
 ) -> Trial:
-    """The trade in `path` by these rules. Raises RulesDocumentError where it is none.
+    """Calculate the trade in `path` under `rules`. Raises RulesDocumentError if the file is invalid.
 
-    remainder: whose the rest of a spread is where the rules leave it open. calendars: of the master data, for
-    the settlement date of a trade that brings no calendar of its own. markets: of the master data; a trade
-    settles as in its own.
+    remainder: who gets a spread's remainder if the rules do not say. calendars: for the settlement date of a
+    trade without its own calendar. markets: the trade settles by the conventions of its market.
     """
     deal, isin, calendar = _of_message(path) if path.suffix == ".json" else _of_file(rules, path)
     if isinstance(deal, Problem):

@@ -1,8 +1,8 @@
-"""Who can read what: messages and documents are encrypted for the two sides of a relationship alone.
+"""Encryption of messages and documents, so that only the two sides of a relationship can read them.
 
-day_secrets                the secrets of relationships and business days that this node has
-sealing                    secrets encrypted for readers, messages under a secret, and how both are encrypted
-document, documents        what two sides agree on, encrypted for both; those that this node can read
-own_secrets                secrets that the SPs of one institution share with nobody else
-own_boxes                  what a node seals for itself alone
+day_secrets                this node's secrets, one per relationship and business day
+sealing                    encryption of secrets for their readers, and of messages under a secret
+document, documents        encrypted agreements between two sides; those that this node can read
+own_secrets                secrets shared only by the SPs of one institution
+own_boxes                  data that a node encrypts for itself
 """

@@ -1,13 +1,12 @@
-"""The day secrets that this node can open: which to seal with, which to open with.
+"""The day secrets that this node holds, and the choice of which one encrypts or decrypts an entry.
 
-The secrets of a relationship form a chain: each names the one before it. Of two that name the same one, as
-when both sides make a secret at the same moment, the first in the ledger's order counts, and nothing is ever
-sealed with the other, nor with one whose maker did not know of an act before it: others may read since then.
-So all nodes agree on what counts without asking one another, and a node that came later knows whether it has
-all of them: only then can it come to the results that the others come to.
+A relationship's secrets form a chain, each naming its predecessor. If two name the same one, as when both
+sides create a secret at once, only the first in ledger order is used. Nor is a secret used whose creator
+missed a governance act, as the readers may have changed. So all nodes agree without coordination, and a late
+joiner knows whether it has every secret, which it needs to reach the same results.
 
-Secrets live in memory; on disk they stay sealed in their entries, so that only a holder of the institutions'
-private keys can read a copied disk. Used by the writer's thread alone.
+Secrets are decrypted only in memory, so a copied disk is useless without the institutions' private keys. For
+the writer's thread only.
 """
 
 import sqlite3
@@ -35,20 +34,20 @@ from node.sealing.sealing import (
 from node.store.store import each
 
 Relationship: TypeAlias = tuple[str, str]
-"""The LEIs of broker and investor."""
+"""The LEIs of a relationship's broker and investor."""
 
 
 class SecretsUnreadableError(YakujoError):
-    """A key entry that should be readable is not; the message says why."""
+    """A stored day secret or document can no longer be decrypted, because a private key is missing."""
 
 
 @dataclass(slots=True)
 class Chain:
-    """The secrets of one relationship.
+    """The state of one relationship's chain of day secrets.
 
-    last: the key id of the one in force, of business day `day`. retired: nothing is sealed with it any more.
-    complete: this node has been given every one of them from the first on. granted: known from grants alone,
-    which do not say where the chain ends; that the next secret says.
+    last: the key id of the current secret, for business day `day`. retired: it may no longer encrypt.
+    complete: this node was given every secret from the first on. granted: known only from grants, which do
+    not show where the chain ends; the next secret does.
     """
 
     last: bytes
@@ -59,7 +58,7 @@ class Chain:
 
 
 class DaySecrets:
-    """Opens and makes day secrets. own: those of one institution alone, which has both sides of them."""
+    """This node's day secrets, which it decrypts and creates. own: the secrets of single institutions."""
 
     def __init__(self, sp: str, register: Register, ring: KeyRing) -> None:
         self._sp = sp
@@ -73,9 +72,9 @@ class DaySecrets:
     def learn(
         self, connection: sqlite3.Connection, entry: KeyEntry, position: int, sp: str
     ) -> DaySecret | None:
-        """Take a key entry of a block of `sp`; its secret if it is for this node and counts.
+        """Process a key entry from a block of `sp`; return its secret if readable here and valid.
 
-        Raises SealBrokenError for what no honest author writes.
+        Raises SealBrokenError for an entry that no honest author would write.
         """
         row = (entry.key_id, entry.day.isoformat())
         connection.execute("INSERT OR IGNORE INTO known_key VALUES (?, ?)", row)
@@ -99,7 +98,7 @@ class DaySecrets:
     def learn_grant(
         self, connection: sqlite3.Connection, entry: GrantEntry, position: int, sp: str
     ) -> DaySecret | None:
-        """Take a grant from a block of `sp`; its secret if it is for this node and new to it."""
+        """Process a grant from a block of `sp`; return its secret if it is readable here and new."""
         if entry.key_id in self._by_id:
             return None
         opened = self._opened(entry, self._ring.keys.opening_keys(entry.day))
@@ -115,7 +114,7 @@ class DaySecrets:
         return opened.secret
 
     def learn_stored(self, connection: sqlite3.Connection) -> None:
-        """Open what the store holds sealed. Raises SecretsUnreadableError."""
+        """Decrypt the day secrets in the store. Raises SecretsUnreadableError."""
         for (raw,) in each(connection, "SELECT entry FROM day_key ORDER BY position"):
             entry = decode_entry(raw)
             assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
@@ -131,27 +130,27 @@ class DaySecrets:
         self._destroyed = dict(each(connection, "SELECT key_id, day FROM destroyed_key"))
 
     def to_open(self, entry: SealedEntry) -> DaySecret | None:
-        """The secret an entry names, if this node has it."""
+        """Return the secret that decrypts an entry; None if this node lacks it."""
         return self._by_id.get(entry.key_id)
 
     def by_id(self, key_id: bytes) -> DaySecret | None:
-        """The secret of this key id, if this node has it."""
+        """Return the secret with this key id; None if this node lacks it."""
         return self._by_id.get(key_id)
 
     def to_seal(self, broker: str, investor: str, day: date) -> DaySecret | None:
-        """The secret in force for a business day; None where one must be made and ordered first."""
+        """Return the secret to encrypt with on a business day; None if one must be published first."""
         if broker == investor:
             return self.own.to_seal(broker, day)
         chain = self._chains.get((broker, investor))
-        # A later day's is as good: clocks differ around midnight, and a chain does not go back.
+        # A later day's secret is also valid: clocks differ around midnight, and a chain does not go back.
         usable = chain is not None and not chain.retired and chain.day >= day
         return self._by_id.get(chain.last) if chain is not None and usable else None
 
     def made(self, broker: str, investor: str, day: date) -> KeyEntry | None:
-        """A new secret for the relationship. Nothing is sealed with it before it is ordered and learned.
+        """Create a relationship's next secret as a key entry. It is used only once it is on the ledger.
 
-        None where this node does not know the chain: it was given its delegation later, and waits for a grant
-        or for what another node makes.
+        None if this node does not know the chain, because it got its delegation later and must wait for a
+        grant or for another node's secret.
         """
         if broker == investor:
             return self.own.made(broker, day)
@@ -165,56 +164,56 @@ class DaySecrets:
         return seal_secret(secret, readers) if readers else None  # all delegations may have run out
 
     def next_of(self, lei: str, day: date) -> list[KeyEntry]:
-        """New secrets for the relationships of an institution that have none in force for a business day."""
+        """Create key entries for an institution's relationships that have no secret for a business day."""
         sides = [one for one in self._register.now.rules if lei in one]
         made = (self.made(*one, day) for one in sides if self.to_seal(*one, day) is None)
         return [entry for entry in made if entry is not None]
 
     def speaks_for(self, lei: str) -> bool:
-        """Whether this node's SP acts for an institution now."""
+        """Return whether this node's SP currently acts for an institution."""
         return lei in self._register.served_by(self._sp)
 
     def is_complete(self, broker: str, investor: str) -> bool:
-        """Whether this node has been given every secret of the relationship from its first on."""
+        """Return whether this node was given every day secret of the relationship, from the first on."""
         chain = self._chains.get((broker, investor))
         return chain is not None and chain.complete
 
     def complete(self) -> frozenset[Relationship]:
-        """The relationships of which this node has been given every secret."""
+        """Return the relationships for which this node was given every day secret."""
         return frozenset(relationship for relationship, chain in self._chains.items() if chain.complete)
 
     def key_ids(self, broker: str, investor: str) -> frozenset[bytes]:
-        """The key ids of a relationship that this node has."""
+        """Return the key ids of the relationship's day secrets that this node holds."""
         held = (broker, investor)
         return frozenset(key_id for key_id, one in self._by_id.items() if _relationship(one) == held)
 
     def of_institution(self, lei: str) -> list[DaySecret]:
-        """All secrets of an institution that this node has, by day."""
+        """Return the day secrets of all of an institution's relationships held here, ordered by day."""
         found = [one for one in self._by_id.values() if lei in _relationship(one)]
         return sorted(found, key=lambda one: (one.day, one.key_id))
 
     def retire(self, connection: sqlite3.Connection, key_id: bytes) -> None:
-        """Seal nothing more with a secret."""
+        """Stop encrypting with the secret that has this key id."""
         for relationship, chain in self._chains.items():
             if chain.last == key_id:
                 chain.retired = True
                 self._keep_chain(connection, relationship, chain)
 
     def retire_institution(self, connection: sqlite3.Connection, lei: str) -> None:
-        """Seal nothing more with what is in force: who may read has changed."""
+        """Retire the current secrets of an institution's relationships, because its readers have changed."""
         for relationship, chain in self._chains.items():
             if lei in relationship:
                 chain.retired = True
                 self._keep_chain(connection, relationship, chain)
 
     def forget(self, connection: sqlite3.Connection, gone: Iterable[DaySecret]) -> None:
-        """Drop secrets, in memory and in the store; what they are for stays in the chain."""
+        """Delete secrets from memory and from the store. Their chains' state remains."""
         for secret in gone:
             del self._by_id[secret.key_id]
             connection.execute("DELETE FROM day_key WHERE key_id = ?", (secret.key_id,))
 
     def opens_without_day_key(self, connection: sqlite3.Connection, key_id: bytes) -> bool:
-        """Whether a long-lived key opens a secret: its day's key was not known when it was sealed."""
+        """Return whether a long-lived key decrypts a secret, as when no day key had been announced."""
         row = connection.execute("SELECT entry FROM day_key WHERE key_id = ?", (key_id,)).fetchone()
         entry = decode_entry(row[0])
         assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
@@ -227,7 +226,7 @@ class DaySecrets:
         return open_secret(entry, self._register.id, keys)
 
     def _check_author(self, secret: DaySecret, sp: str) -> None:
-        """A member that acts for neither party could otherwise hand them a secret that it knows."""
+        """Reject a secret from an SP that acts for neither party, as that SP would know it."""
         relationship = _relationship(secret)
         if not self._register.is_relationship(*relationship):
             raise SealBrokenError("a day secret names a relationship that this network does not have")
@@ -248,7 +247,7 @@ class DaySecrets:
         return is_first or not self._was_founded(secret.broker, secret.investor)
 
     def _has_missed(self, secret: DaySecret, chain: Chain) -> bool:
-        """Whether this node could not read for a time after the chain's last: it is granted what lacks."""
+        """Return whether this node lost access for a while after the chain's last secret."""
         last = self._by_id.get(chain.last)
         return last is not None and not self._register.has_acted(
             self._sp, _relationship(secret), last.acts, secret.acts
@@ -260,9 +259,9 @@ class DaySecrets:
         return self._register.beginnings.knows_all(self._sp, broker, investor, held)
 
     def _note_destroyed(self, connection: sqlite3.Connection, entry: KeyEntry, position: int) -> None:
-        """Keep what may be a secret of a day that was destroyed here: the next one of its chain names it."""
+        """Record a possible secret of a day destroyed here, because its successor will name it."""
         own = self._ring.keys.institutions.items()
-        # After the order to destroy a day nobody makes secrets of it: such a one is not to part the sides.
+        # No valid secret is made for a day after its destruction; a late one must not make the sides diverge.
         if any(entry.day not in keys.days and not self._is_shredded(lei, entry.day) for lei, keys in own):
             self._keep_destroyed(connection, entry.key_id, entry.day.isoformat(), position)
 
@@ -275,7 +274,7 @@ class DaySecrets:
         return day in self._register.shredded.get(lei, ())
 
     def has_gaps(self, broker: str, investor: str) -> bool:
-        """Whether days of the relationship have been destroyed that this node had to pass over."""
+        """Return whether this node had to skip days of the relationship because they were destroyed."""
         if not self._destroyed:
             return False
         held = [self._by_id[key_id] for key_id in self.key_ids(broker, investor)]
@@ -284,7 +283,7 @@ class DaySecrets:
     def gaps(
         self, connection: sqlite3.Connection, broker: str, investor: str
     ) -> list[tuple[str, int | None]]:
-        """Those days, each with the position of the next secret; None where there is none yet."""
+        """Return the skipped destroyed days, each with the next secret's position, or None if none yet."""
         held = [self._by_id[key_id] for key_id in self.key_ids(broker, investor)]
         found: list[tuple[str, int | None]] = [(day, None) for day in self._after_all(held)]
         for one in held:
@@ -295,17 +294,17 @@ class DaySecrets:
         return found
 
     def latest(self, broker: str, investor: str, gone: Collection[bytes]) -> bytes | None:
-        """The key id of the relationship's latest secret that this node has, but for some."""
+        """Return the key id of the relationship's latest secret held here, ignoring those in `gone`."""
         held = [self._by_id[key_id] for key_id in self.key_ids(broker, investor) if key_id not in gone]
         return max(held, key=lambda one: (one.day, one.key_id)).key_id if held else None
 
     def is_idle_since(self, broker: str, investor: str, day: date) -> bool:
-        """Whether the relationship has no secret of a day or a later one, as far as this node knows."""
+        """Return whether the relationship's latest known secret is from before `day`."""
         chain = self._chains.get((broker, investor))
         return chain is not None and chain.day < day
 
     def _after_all(self, held: Sequence[DaySecret]) -> list[str]:
-        """Destroyed days after the last of a relationship's secrets: it may have had one of them, too."""
+        """Return the destroyed days after the relationship's last secret, which may have had secrets too."""
         if not held:
             return []
         last, sides = max(one.day for one in held), _relationship(held[0])
@@ -319,7 +318,7 @@ class DaySecrets:
         ]
 
     def _complete(self, connection: sqlite3.Connection, relationship: Relationship) -> None:
-        """Note what a grant has added to a chain: its end, as far as grants tell, or its last hole."""
+        """Update a chain after a grant, which may have added its end or filled its last gap."""
         chain = self._chains.get(relationship)
         if chain is None or chain.granted:
             chain = self._granted_chain(relationship)
@@ -328,7 +327,7 @@ class DaySecrets:
         self._keep_chain(connection, relationship, chain)
 
     def _reaches_back(self, connection: sqlite3.Connection, secret: DaySecret | None) -> bool:
-        """Whether this node has all secrets before this one, but for those that nobody here can have."""
+        """Return whether this node has all earlier secrets, except those of destroyed days."""
         while secret is not None and secret.previous != FIRST and secret.previous not in self._destroyed:
             before = self._by_id.get(secret.previous)
             if before is None and (day := self._destroyed_day(connection, secret)) is not None:
@@ -357,7 +356,7 @@ class DaySecrets:
 
 
 def relationship_of(secret: DaySecret | None) -> Relationship | None:
-    """Whose secret it is, if there is one."""
+    """Return the LEIs of a day secret's broker and investor; None for None."""
     return _relationship(secret) if secret is not None else None
 
 

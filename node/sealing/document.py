@@ -1,17 +1,12 @@
-"""A document that the two sides of a relationship have agreed on, which nobody else may read.
+"""Encrypted documents that the two sides of a relationship agree on, and that nobody else may read.
 
-An institution can have one with itself: then its own SPs alone can read it.
+An institution can also have a document with itself, which only its own SPs can read.
 
-    new_document(network, broker, investor, about, text) -> Document
-    seal_document(document, readers) -> DocumentEntry
-    open_document(entry, network, keys) -> Document | None
-    Opening.of(document)        what shows a third party what an act has agreed on
-
-Acts are in clear, so they name a document by its id alone: SHA-256 over the network, both sides, what it is
-about, its text and its key, 32 random bytes. Without the key nobody can try texts until one fits, and nobody
-can show two readers different texts under one id. The text is encrypted with the key (AES-256-GCM), padded to
-a size class, and the key travels in one box per reader (node.sealing.sealing), sealed to the lasting key of
-a delegation: a document outlives the days of what was traded by it.
+Governance acts are public, so they name a document only by its id: SHA-256 over the network, both sides, its
+kind, its text and its key of 32 random bytes. Without the key nobody can guess the text, and nobody can show
+two readers different texts under one id. The text is padded to a size class and encrypted with AES-256-GCM.
+The key is encrypted for each reader (node.sealing.sealing) to a delegation's long-lived key, because a
+document outlives the days traded under it.
 """
 
 import base64
@@ -58,7 +53,7 @@ _TEXT_LABEL = b"yakujo document text 1\x00"
 
 
 class About(StrEnum):
-    """What a document is about."""
+    """The kind of content in an encrypted document."""
 
     RULES = "rules"
     CORRECTION = "correction"
@@ -68,7 +63,7 @@ class About(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """network: its id. broker, investor: LEIs. key: 32 bytes; whoever has it and the entry can read it."""
+    """A decrypted document of a broker and an investor (LEIs). network: its id. key: 32 bytes, secret."""
 
     network: bytes
     broker: str
@@ -79,13 +74,13 @@ class Document:
 
     @property
     def id(self) -> bytes:
-        """What acts and entries name it by, 32 bytes."""
+        """The 32-byte digest by which governance acts and ledger entries name the document."""
         named: list[cbor.Item] = [_ID_LABEL, self.network, self.broker, self.investor, self.about.value]
         return hashlib.sha256(cbor.encode([*named, self.text, self.key])).digest()
 
 
 class Opening(Canonical):
-    """A document with its key: what an institution hands to an SP of its own, and shows to a court.
+    """A document's text and key, which an institution gives to its SP or shows to a court.
 
     text: base64. key: hexadecimal.
     """
@@ -98,13 +93,13 @@ class Opening(Canonical):
 
     @classmethod
     def of(cls, document: Document) -> "Opening":
-        """All of a document but its network."""
+        """Build the disclosure of a document, which holds everything but the network's id."""
         text = base64.b64encode(document.text).decode()
         sides = {"broker": document.broker, "investor": document.investor}
         return cls.model_validate({**sides, "about": document.about, "text": text, "key": document.key.hex()})
 
     def document(self, network: bytes) -> Document:
-        """The document, in a network. Raises ValueError where it is none."""
+        """Rebuild the document for a network's id. Raises ValueError if the text is invalid."""
         try:
             text = base64.b64decode(self.text, validate=True)
         except binascii.Error as error:
@@ -114,12 +109,12 @@ class Opening(Canonical):
         )
 
     def to_bytes(self) -> bytes:
-        """Its byte form, a line of JSON. Secret."""
+        """Serialize the disclosure as one line of JSON. The result is secret."""
         return canonical_bytes(self) + b"\n"
 
     @classmethod
     def from_bytes(cls, raw: bytes) -> "Opening":
-        """What `to_bytes` wrote. Raises ValueError."""
+        """Parse a disclosure that `to_bytes` wrote. Raises ValueError."""
         try:
             return from_canonical_bytes(_OPENING, raw.removesuffix(b"\n"))
         except ValidationError as error:
@@ -131,13 +126,13 @@ _OPENING = TypeAdapter(Opening)
 
 
 def new_document(network: bytes, broker: str, investor: str, about: About, text: bytes) -> Document:
-    """A document with a fresh key. Raises ValueError where it is too large."""
+    """Create a document with a random key. Raises ValueError if the text is empty or too large."""
     key = secrets.token_bytes(KEY_BYTES)
     return _checked(Document(network, broker, investor, about, text, key))
 
 
 def seal_document(document: Document, readers: Sequence[MLKEM768X25519PublicKey]) -> DocumentEntry:
-    """The entry by which each of `readers`, and nobody else, can read a document."""
+    """Encrypt a document into a ledger entry that only `readers` can decrypt."""
     boxes = boxes_for(document.key, readers, partial(_box_info, document.network, document.id))
     said: list[cbor.Item] = [document.broker, document.investor, document.about.value, document.text]
     plaintext = cbor.encode(said)
@@ -146,9 +141,9 @@ def seal_document(document: Document, readers: Sequence[MLKEM768X25519PublicKey]
 
 
 def open_document(entry: DocumentEntry, network: bytes, keys: Readers) -> Document | None:
-    """The document in `entry` if one of `keys` opens a box of it, else None: it is for others.
+    """Decrypt a document entry with one of `keys`; None if it is for other readers.
 
-    Raises SealBrokenError where it is not what its id commits to, SealUnsupportedError.
+    Raises SealBrokenError if the content does not match its id, or SealUnsupportedError.
     """
     check_suite(entry.suite)
     for slot, box in enumerate(entry.boxes):

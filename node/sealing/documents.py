@@ -1,7 +1,7 @@
-"""The documents of relationships that this node can read, and the rules among them.
+"""The relationships' documents that this node can decrypt, including their agreed rules.
 
-Documents lie in the store sealed as they stand on the ledger, so that only a holder of the institutions'
-private keys can read a copied disk. Used by the writer's thread alone, but for what is marked otherwise.
+Documents are stored encrypted, as on the ledger, so a copied disk is useless without the institutions'
+private keys. For the writer's thread only, except where noted.
 """
 
 import sqlite3
@@ -30,14 +30,14 @@ log = structlog.get_logger(__name__)
 
 
 class Documents:
-    """Opens documents, and lets the register know the rules in them."""
+    """Decrypts and stores the ledger's documents, and passes the rules in them to the network state."""
 
     def __init__(self, register: Register, ring: KeyRing) -> None:
         self._register = register
         self._ring = ring
 
     def learn_stored(self, connection: sqlite3.Connection) -> None:
-        """Open what the store holds sealed. Raises SecretsUnreadableError."""
+        """Decrypt the stored documents and register their rules. Raises SecretsUnreadableError."""
         for document in stored_documents(connection, self._register.id, self._ring):
             self._learn(document)
 
@@ -49,9 +49,9 @@ class Documents:
         entry: DocumentEntry,
         is_wanted: Callable[[Document], bool] = lambda _: True,
     ) -> Document | None:
-        """Take a document from a block of `sp`; what it is, if this node can read it and did not before.
+        """Process a document entry from a block of `sp`; return the document if readable here and new.
 
-        Raises SealingError for what no honest author writes.
+        Raises SealingError for an entry that no honest author would write.
         """
         if has_document(connection, entry.document_id):
             return None
@@ -77,12 +77,12 @@ class Documents:
 
 
 def is_own(document: Document) -> bool:
-    """Whether an institution has it with itself, and may."""
+    """Return whether a document is an institution's own SSIs or instruction settings, not an agreement."""
     return document.about in _OWN and document.broker == document.investor
 
 
 def rules_in(document: Document) -> RulesDocument | None:
-    """The rules that a document holds; None where it holds none that this release knows."""
+    """Parse the rules in a document; None if it holds no rules that this release understands."""
     if document.about is not About.RULES:
         return None
     with suppress(ValidationError, ValueError):
@@ -91,7 +91,7 @@ def rules_in(document: Document) -> RulesDocument | None:
 
 
 def stored_documents(connection: sqlite3.Connection, network: bytes, ring: KeyRing) -> Iterator[Document]:
-    """All documents that a store holds, by any thread. Raises SecretsUnreadableError."""
+    """Decrypt and yield all stored documents, in any thread. Raises SecretsUnreadableError."""
     for (name,) in each(connection, "SELECT id FROM document ORDER BY position"):
         document = stored_document(connection, network, ring, name)
         assert document is not None, "it is there"
@@ -101,7 +101,10 @@ def stored_documents(connection: sqlite3.Connection, network: bytes, ring: KeyRi
 def stored_document(
     connection: sqlite3.Connection, network: bytes, ring: KeyRing, name: bytes
 ) -> Document | None:
-    """A document by its id, by any thread; None where the store has none. Raises SecretsUnreadableError."""
+    """Decrypt the stored document with an id, in any thread; None if absent.
+
+    Raises SecretsUnreadableError.
+    """
     row = connection.execute("SELECT entry FROM document WHERE id = ?", (name,)).fetchone()
     if row is None:
         return None
@@ -117,12 +120,12 @@ def stored_document(
 
 
 def lasting_keys(ring: KeyRing) -> Readers:
-    """The keys that documents are sealed to: those of the delegations, which no day ends."""
+    """Return this node's long-lived private keys by LEI, which decrypt documents."""
     return {lei: [own.encryption.private] for lei, own in ring.keys.institutions.items()}
 
 
 def lasting_readers(register: Register, broker: str, investor: str) -> list[MLKEM768X25519PublicKey]:
-    """The keys that a document of two institutions is sealed to: of each delegation that holds now."""
+    """Return the long-lived public keys of both institutions' delegations, for encrypting a document."""
     sides = dict.fromkeys((broker, investor))
     delegations = (one for lei in sides for one in register.now.by_lei[lei].delegations)
     return [encryption_public_key(one.encryption_key) for one in delegations]

@@ -1,9 +1,7 @@
-"""What a node seals for itself alone: a store that was lost gets it back from the ledger.
+"""Data that a node encrypts for itself on the ledger, so that it can recover it after losing its store.
 
-    OwnBoxes.closed(lei, day, content) -> box or None        OwnBoxes.opened(day, box) -> content or None
-
-The key comes from the institution's private key of the day: who has the day destroyed destroys it, too.
-AES-256-GCM, with lengths in steps of 64 bytes. A box has 28 bytes more than it holds, as no key is exchanged.
+The key derives from the institution's private day key, so destroying the day destroys this data too.
+AES-256-GCM, padded to multiples of 64 bytes, with 28 bytes of overhead as no key is exchanged.
 """
 
 import datetime
@@ -20,14 +18,14 @@ _DEFLATE = -15  # without head and checksum: the box has its own
 
 
 class OwnBoxes:
-    """Used by the writer's thread alone. network: the id of the network."""
+    """Encrypts data that only this node can read back. network: its id. For the writer's thread only."""
 
     def __init__(self, network: bytes, sp: str, ring: KeyRing) -> None:
         self._name = f"yakujo own box 1 {network.hex()} {sp}"
         self._ring = ring
 
     def closed(self, lei: str, day: datetime.date, content: bytes) -> bytes | None:
-        """A box with `content`, of an institution's day; None where the node has no key for that."""
+        """Compress and encrypt `content` under an institution's day key; None if the node lacks that key."""
         own = self._ring.keys.institutions.get(lei)
         key = own.days.own_key(day) if own is not None else None
         if key is None:
@@ -37,7 +35,7 @@ class OwnBoxes:
         return Boxes(key).closed(padded(packed, size), f"{self._name} {lei} {day}")
 
     def opened(self, day: datetime.date, box: bytes) -> bytes | None:
-        """What a box of a day holds; None where its key is gone, or it was never this node's."""
+        """Decrypt a box of a day; None if its key is destroyed or was never this node's."""
         for lei, own in self._ring.keys.institutions.items():
             key = own.days.own_key(day)
             if key is not None:

@@ -1,8 +1,7 @@
-"""Secrets that the SPs of one institution share with nobody else: what its people have done is sealed so.
+"""Secrets shared only by the SPs of one institution, which encrypt its users' actions.
 
-Such a secret is a day secret with the institution on both sides. There is no chain of them: an SP makes one
-when it needs one, for all SPs that act for the institution then, and uses no other SP's. Those of a destroyed
-day go with it.
+Each is a day secret with the institution on both sides. They form no chain: an SP creates one when needed,
+for all of the institution's current SPs, and encrypts only with its own. They are destroyed with their day.
 """
 
 import sqlite3
@@ -21,7 +20,7 @@ _KEPT_MAX = 1_000  # in memory; others are opened again
 
 
 class OwnSecrets:
-    """Used by the writer's thread alone."""
+    """The day secrets that only one institution's SPs can read. For the writer's thread only."""
 
     def __init__(self, register: Register, ring: KeyRing) -> None:
         self._register = register
@@ -31,7 +30,7 @@ class OwnSecrets:
         self._in_force: dict[str, DaySecret] = {}
 
     def learn(self, connection: sqlite3.Connection, entry: KeyEntry, position: int, sp: str) -> None:
-        """Take a key entry of a block of `sp`. Raises SealBrokenError for what no honest author writes."""
+        """Process a key entry from a block of `sp`. Raises SealBrokenError if it is dishonest."""
         secret = self._open(entry)
         if secret is None:
             return
@@ -47,7 +46,7 @@ class OwnSecrets:
             self._in_force[lei] = self._made.pop(lei)
 
     def to_open(self, connection: sqlite3.Connection, key_id: bytes) -> DaySecret | None:
-        """The secret of this key id, if this node has it."""
+        """Return the secret with this key id; None if this node lacks it."""
         if key_id not in self._opened:
             for (raw,) in each(connection, "SELECT entry FROM own_key WHERE key_id = ?", key_id):
                 entry = decode_entry(raw)
@@ -56,13 +55,13 @@ class OwnSecrets:
         return self._opened.get(key_id)
 
     def to_seal(self, lei: str, day: date) -> DaySecret | None:
-        """The secret in force for a business day; None where one must be made and ordered first."""
+        """Return the secret to encrypt with on a business day; None if one must be published first."""
         secret = self._in_force.get(lei)
         is_usable = secret is not None and secret.day >= day and secret.acts == self._register.acts
         return secret if is_usable else None
 
     def made(self, lei: str, day: date) -> KeyEntry | None:
-        """A new secret for all SPs that act for an institution; None where there is none."""
+        """Create a key entry with a new secret for an institution's SPs; None if it has no SP."""
         readers = self._register.readers_of(lei, day)
         if not readers:
             return None
@@ -70,7 +69,7 @@ class OwnSecrets:
         return seal_secret(secret, readers, EntryKind.OWN_KEY)
 
     def forget(self, connection: sqlite3.Connection, lei: str, day: date) -> bool:
-        """Drop the secrets of a destroyed day; whether a long-lived key could open one of them still."""
+        """Delete a destroyed day's secrets; return whether a long-lived key can still decrypt one."""
         rows = each(
             connection,
             "DELETE FROM own_key WHERE institution = ? AND day = ? RETURNING entry",
@@ -102,6 +101,6 @@ def sealed_alone(
     kind: EntryKind,
     contents: Iterable[bytes],
 ) -> list[KeyEntry | SealedEntry]:
-    """Entries of an SP for some readers of one institution, with the new secret that they are sealed with."""
+    """Encrypt `contents` under a new secret of one institution; return its key entry, then the entries."""
     sealed = (seal(secret, sp, content, kind) for content in contents)
     return [seal_secret(secret, readers, EntryKind.OWN_KEY), *sealed]

@@ -1,25 +1,14 @@
-"""Who can read what: day secrets sealed to their readers, and messages sealed under a day secret.
+"""The ledger's encryption: day secrets are encrypted for their readers, and messages under a day secret.
 
-    seal_secret(secret, recipients) -> KeyEntry       open_secret(entry, network, keys) -> OpenedSecret | None
-    grant_secret(secret, reader) -> GrantEntry        open_grant(entry, network, keys) -> OpenedSecret | None
-    seal(secret, sp, plaintext) -> SealedEntry        open_sealed(entry, secret, sp) -> bytes
+A box is one ciphertext, and to seal is to encrypt.
 
-What these are made of, and all else that is sealed:
-
-    boxes_for(plaintext, readers, info) -> boxes      opened_box(box, keys, info) -> whose key, plaintext
-    encrypted(key, plaintext, header) -> box          decrypted(key, box, header) -> padded plaintext
-    padded(plaintext, size)      unpadded(padded)     size_class(length)
-
-Suite 1. A day secret S is 32 random bytes for one relationship and one business day. Its key id commits to S,
-the network, both parties, the day, the relationship's previous secret and the number of acts so far
-(SHA-256), so that nobody can hand two readers different secrets under one id: AES-GCM alone would allow it. S
-travels in HPKE base mode (RFC 9180) with X-Wing (ML-KEM-768 and X25519), HKDF-SHA256 and AES-256-GCM. Each
-message has its own key, HMAC-SHA256(S, label | entry id), used once and therefore with a nonce of zeros; its
-header and its author are associated data. Lengths are hidden in size classes of 1, 2, 4 … 512 KiB.
-
-    SealingError
-    ├── SealBrokenError        altered, moved to another place, or sealed under something else
-    └── SealUnsupportedError   of a suite that this version does not know
+Suite 1. A day secret S is 32 random bytes for one relationship and one business day. Its key id is a SHA-256
+commitment to S, the network, both parties, the day, the relationship's previous secret and the number of
+governance acts so far, so that nobody can give two readers different secrets under one id, as AES-GCM alone
+would allow. S is sent in HPKE base mode (RFC 9180) with X-Wing (ML-KEM-768 and X25519), HKDF-SHA256 and
+AES-256-GCM. Each message has its own key, HMAC-SHA256(S, label | entry id), used once and therefore with a
+zero nonce; its header and author are associated data. Lengths are hidden in size classes of 1, 2, 4 … 512
+KiB.
 """
 
 import datetime
@@ -71,11 +60,11 @@ SIZE_CLASS_MIN = 1024
 ENCAPSULATION_BYTES = 1120  # of X-Wing
 TAG_BYTES = 16  # of AES-GCM
 
-_ZERO_NONCE = bytes(12)  # each key encrypts one plaintext; put again for another reader, it is the same
-_SLOTS_MULTIPLE = 4  # boxes are made up to a multiple of it, so that their number tells little
+_ZERO_NONCE = bytes(12)  # each key encrypts one plaintext; republishing repeats the same one
+_SLOTS_MULTIPLE = 4  # decoys pad the box count to a multiple of this, to hide it
 
 Readers = Mapping[str, Sequence[MLKEM768X25519PrivateKey]]
-"""Own keys that a box may be sealed to, by the name of their owner."""
+"""This node's private keys that may decrypt a box, by their owner's name."""
 
 SIZE_CLASS_MAX = 512 * 1024
 PLAINTEXT_BYTES_MAX = SIZE_CLASS_MAX - 1  # one byte marks where the padding starts
@@ -89,11 +78,11 @@ _GRANT_SLOT = 255  # no box of a key entry has it
 
 @dataclass(frozen=True, slots=True)
 class DaySecret:
-    """The secret of one relationship for one business day, never shown in a repr.
+    """The symmetric secret that encrypts one relationship's messages for one business day.
 
-    network: the network's id, 32 bytes. broker, investor: their LEIs. day: the business day. value: S.
-    previous: the key id of the relationship's secret before this one. acts: how many acts were in effect when
-    it was made: who may read it is as of then. key_id: the commitment, 32 bytes; what entries name.
+    network: its 32-byte id. broker, investor: LEIs. value: the secret, never in a repr. previous: the key id
+    of the relationship's previous secret. acts: the count of governance acts at its creation, which fixes its
+    readers. key_id: the 32-byte commitment that entries name.
     """
 
     network: bytes
@@ -117,7 +106,7 @@ class DaySecret:
         object.__setattr__(self, "_keyed", _keyed(self.value))
 
     def message_key(self, entry_id: bytes) -> bytes:
-        """The key of one message, 32 bytes: HMAC-SHA256(S, label | entry id)."""
+        """Derive one message's 32-byte key: HMAC-SHA256(secret, label | entry id)."""
         inner, outer = self._keyed[0].copy(), self._keyed[1].copy()
         inner.update(entry_id)
         outer.update(inner.digest())
@@ -133,7 +122,7 @@ def new_secret(
     *,
     acts: int = 0,
 ) -> DaySecret:
-    """A fresh secret for one relationship and day, from the system's randomness."""
+    """Generate a random day secret for one relationship and business day."""
     return DaySecret(network, broker, investor, day, secrets.token_bytes(SECRET_BYTES), previous, acts)
 
 
@@ -149,23 +138,23 @@ def _keyed(value: bytes) -> tuple["hashlib._Hash", "hashlib._Hash"]:
 
 
 class SealingError(Exception):
-    """Something sealed could not be opened, or may not be sealed."""
+    """Base class of failures to encrypt or decrypt a ledger entry."""
 
 
 class SealBrokenError(SealingError):
-    """Altered, moved, or not of this secret."""
+    """An encrypted entry was altered, moved to another context, or made under another secret."""
 
 
 class SealUnsupportedError(SealingError):
-    """A suite that this version does not know: a newer version of this node is needed to read it."""
+    """An entry uses an encryption suite that only a newer release can read."""
 
 
 def boxes_for(
     plaintext: bytes, recipients: Sequence[MLKEM768X25519PublicKey], info: Callable[[int], bytes]
 ) -> tuple[bytes, ...]:
-    """A box for each of `recipients`, and others that nobody can open, in random order.
+    """Encrypt `plaintext` once per recipient with HPKE, add decoys, and return the boxes shuffled.
 
-    info: what a box is bound to, by its place among the others.
+    info: returns the context to which a box is bound, given its index.
     """
     slots = -(-len(recipients) // _SLOTS_MULTIPLE) * _SLOTS_MULTIPLE
     if not 1 <= slots <= BOXES_MAX:
@@ -178,7 +167,7 @@ def boxes_for(
 
 
 def opened_box(box: bytes, keys: Readers, info: bytes) -> tuple[str, bytes] | None:
-    """Whose of `keys` opens a box, and the plaintext; None where it is for others."""
+    """Try `keys` on an HPKE box; return the key's owner and the plaintext, or None if none fits."""
     for reader, owned in keys.items():
         for key in owned:
             with suppress(InvalidTag):
@@ -187,17 +176,17 @@ def opened_box(box: bytes, keys: Readers, info: bytes) -> tuple[str, bytes] | No
 
 
 def encrypted(key: bytes, plaintext: bytes, header: bytes) -> bytes:
-    """A plaintext, padded to its size class, under a key that is for it alone; bound to `header`."""
+    """Pad `plaintext` to its size class and encrypt it with a single-use key, bound to `header`."""
     return AESGCM(key).encrypt(_ZERO_NONCE, padded(plaintext, size_class(len(plaintext) + 1)), header)
 
 
 def decrypted(key: bytes, box: bytes, header: bytes) -> bytes:
-    """What was encrypted, still padded. Raises InvalidTag, ValueError."""
+    """Decrypt an AES-GCM box, and return the plaintext still padded. Raises InvalidTag, ValueError."""
     return AESGCM(key).decrypt(_ZERO_NONCE, box, header)
 
 
 def check_suite(suite: int) -> None:
-    """Raise SealUnsupportedError where this version does not know a suite."""
+    """Raise SealUnsupportedError if this release does not know the encryption suite."""
     if suite != SUITE:
         raise SealUnsupportedError(
             f"this release does not know the encryption suite {suite}: install a newer version"
@@ -205,17 +194,17 @@ def check_suite(suite: int) -> None:
 
 
 def size_class(length: int) -> int:
-    """The smallest size class, in bytes, that holds `length` bytes."""
+    """Return the padded size for `length` bytes: the next power of two, at least 1,024."""
     return max(SIZE_CLASS_MIN, 1 << (length - 1).bit_length())
 
 
 def padded(plaintext: bytes, size: int) -> bytes:
-    """`plaintext`, a byte 0x80, and zeros up to `size` (ISO/IEC 7816-4)."""
+    """Pad `plaintext` to `size` with a byte 0x80 and then zeros (ISO/IEC 7816-4)."""
     return (plaintext + b"\x80").ljust(size, b"\x00")
 
 
 def unpadded(padded: bytes) -> bytes:
-    """What was padded; SealBrokenError where nothing was."""
+    """Remove ISO/IEC 7816-4 padding. Raises SealBrokenError if there is none."""
     plaintext = padded.rstrip(b"\x00")
     if plaintext[-1:] != b"\x80":
         raise SealBrokenError("the padding is broken")
@@ -223,7 +212,7 @@ def unpadded(padded: bytes) -> bytes:
 
 
 class OpenedSecret(NamedTuple):
-    """A day secret found in a key entry. reader: the name of the own key that opened it."""
+    """A day secret decrypted from a ledger entry. reader: the owner of the key that decrypted it."""
 
     secret: DaySecret
     reader: str
@@ -232,9 +221,9 @@ class OpenedSecret(NamedTuple):
 def seal_secret(
     secret: DaySecret, recipients: Sequence[MLKEM768X25519PublicKey], kind: EntryKind = EntryKind.KEY
 ) -> KeyEntry:
-    """The key entry by which each of `recipients`, and nobody else, learns `secret` and what it is for.
+    """Encrypt a day secret and its purpose into a key entry that only `recipients` can decrypt.
 
-    Boxes that nobody can open fill up the number, and the order is random.
+    Decoy boxes hide the number of recipients, and the order is random.
     """
     info = partial(_box_info, secret.network, secret.key_id)
     boxes = boxes_for(_box_plaintext(secret), recipients, info)
@@ -242,16 +231,16 @@ def seal_secret(
 
 
 def grant_secret(secret: DaySecret, reader: MLKEM768X25519PublicKey) -> GrantEntry:
-    """The grant by which `reader` learns `secret` later."""
+    """Encrypt an existing day secret for one more `reader`, as a grant entry."""
     info = _box_info(secret.network, secret.key_id, _GRANT_SLOT)
     return GrantEntry(SUITE, secret.key_id, secret.day, HPKE.encrypt(_box_plaintext(secret), reader, info))
 
 
 def open_secret(entry: KeyEntry, network: bytes, keys: Readers) -> OpenedSecret | None:
-    """The secret in `entry` if one of `keys` opens a box of it, else None: it is for others.
+    """Decrypt the day secret in a key entry with one of `keys`; None if it is for other readers.
 
-    Raises SealBrokenError where a box opens but holds something else than the entry commits to: whoever made
-    it tried to give its readers different secrets. Costs about 0.15 ms per box and key.
+    Raises SealBrokenError if the secret does not match the entry's commitment, which means that its author
+    tried to give readers different secrets. Takes about 0.15 ms per box and key.
     """
     check_suite(entry.suite)
     for slot, box in enumerate(entry.boxes):
@@ -261,7 +250,7 @@ def open_secret(entry: KeyEntry, network: bytes, keys: Readers) -> OpenedSecret 
 
 
 def open_grant(entry: GrantEntry, network: bytes, keys: Readers) -> OpenedSecret | None:
-    """The secret in a grant if it is for one of `keys`; see open_secret."""
+    """Decrypt the day secret in a grant with one of `keys`, or return None. Raises as open_secret does."""
     check_suite(entry.suite)
     return _opened(entry.box, entry, network, keys, _GRANT_SLOT)
 
@@ -273,9 +262,9 @@ def seal(
     kind: EntryKind = EntryKind.SEALED,
     random_bytes: RandomBytes = secrets.token_bytes,
 ) -> SealedEntry:
-    """`plaintext`, readable with `secret` alone, and only in a block of `sp`, as what `kind` says.
+    """Encrypt `plaintext` under a day secret, as an entry of `kind` that is valid only in `sp`'s blocks.
 
-    random_bytes: the system's randomness, except in tests: an entry id must never come twice under a secret.
+    random_bytes: replaced only in tests. An entry id must never repeat under one secret.
     """
     if len(plaintext) > PLAINTEXT_BYTES_MAX:
         raise SealingError(f"a message has at most {PLAINTEXT_BYTES_MAX} bytes, this one {len(plaintext)}")
@@ -286,7 +275,7 @@ def seal(
 
 
 def open_sealed(entry: SealedEntry, secret: DaySecret, sp: str) -> bytes:
-    """The plaintext of `entry`, found in a block of `sp`; SealBrokenError if not exactly that was sealed."""
+    """Decrypt an entry from a block of `sp`. Raises SealBrokenError if it was altered or moved."""
     check_suite(entry.suite)
     if not hmac.compare_digest(entry.key_id, secret.key_id):
         raise SealBrokenError("the entry was sealed under another secret")

@@ -1,1 +1,1 @@
-"""From agreed to settled: what custodians are told of agreed trades, once and in order."""
+"""Settlement: instruct custodians of agreed trades, once and in order, and track their responses."""

@@ -1,7 +1,6 @@
-"""What custodians answer. It goes onto the ledger for all SPs of the institution, and counts from there on.
+"""Process custodians' responses to settlement instructions.
 
-take_answer(...)              from a custodian: None, or why it is not taken
-CustodianAnswers.take(...)    from the ledger
+A response is put on the ledger for all of the institution's providers, and takes effect from there.
 """
 
 import datetime
@@ -50,7 +49,7 @@ _SAID_AS = """
 def take_answer(
     connection: sqlite3.Connection, deliveries: Deliveries, client: Client, item: FromCustodian
 ) -> Problem | None:
-    """Queue an answer for the ledger, unless its custodian has no instruction with that reference."""
+    """Queue a custodian's response for the ledger; return a problem if it has no such instruction."""
     answer, lei = item.answer, client.institution.lei
     record = find_instruction(connection, answer.about)
     instruction = record.instruction if record is not None and record.institution == lei else None
@@ -92,7 +91,7 @@ def _is_known_duplicate(record: InstructionRecord, answer: CustodianAnswer) -> b
 
 
 class CustodianAnswers:
-    """Used by the writer's thread alone."""
+    """Applies custodians' responses, and instructions handed over, from the ledger. Writer thread only."""
 
     def __init__(self, register: Register, secrets: OwnSecrets, instructing: Instructing) -> None:
         self._register = register
@@ -100,7 +99,7 @@ class CustodianAnswers:
         self._instructing = instructing
 
     def take(self, connection: sqlite3.Connection, position: int, sp: str, entry: SealedEntry) -> None:
-        """Take a note from a block of `sp`, if it is for this node. Raises SealingError."""
+        """Decrypt and apply a settlement note, if this node has its key. Raises SealingError."""
         secret = self._secrets.to_open(connection, entry.key_id)
         if secret is None:
             return
@@ -140,7 +139,7 @@ class CustodianAnswers:
             self._instructing.go_on(connection, lei, record.trade)
 
     def forget(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> None:
-        """Drop those of a destroyed day."""
+        """Delete an institution's custodian responses of a destroyed day."""
         connection.execute(
             "DELETE FROM custodian_answer WHERE institution = ? AND day = ?", (lei, day.isoformat())
         )

@@ -1,4 +1,4 @@
-"""Instructs a trade or a fund as a whole or not at all: what fails does not count as instructed."""
+"""Instruct a trade or a fund atomically: a failed attempt does not count as instructed."""
 
 import sqlite3
 from collections.abc import Callable
@@ -18,8 +18,8 @@ def attempt_instruction(
 ) -> bool:
     """Call `instruct`, or set its work aside; return whether it was done. which: LEI, trade and fund.
 
-    Work that is set aside is tried again whenever the trade moves on: a correction may have mended it. It is
-    left alone once it is dismissed, or if another SP has taken over, which takes it for sent.
+    Work set aside is retried whenever the trade changes, since a correction may have fixed it. It is not
+    retried once dismissed, or after another provider, which assumes it was sent, has taken over.
     """
     lei, named = which[0], _named(*which)
     if (found := find_state(connection, named)) is not None:
@@ -36,16 +36,16 @@ def attempt_message(
     which: tuple[str, str, str],
     queue: Callable[[], object],
 ) -> bool:
-    """Attempt the work for one recorded message. which: LEI, trade and the message's reference.
+    """Call `queue` for one recorded instruction, or set it aside; return whether it was done.
 
-    It stays this node's to send if another SP takes over, as it is held here.
+    which: LEI, trade and reference. This node holds it, so remains its sender if another provider takes over.
     """
     forget_attempt(connection, which)
     return deliveries.attempt_whole(connection, lambda: _describe(connection, deliveries, *which), queue)
 
 
 def forget_attempt(connection: sqlite3.Connection, which: tuple[str, str, str]) -> None:
-    """Remove the item and the alarm of a message that has failed before."""
+    """Remove the set-aside work item and the alarm of an instruction that failed earlier."""
     if find_state(connection, named := _named(*which)) is not None:
         remove(connection, named)
 

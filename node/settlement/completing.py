@@ -1,8 +1,7 @@
-"""What the messages of a trade leave out of an instruction, by the institution's book of standing details.
+"""Fill in the details that a trade's messages omit from an instruction, using the institution's SSIs.
 
-Once a custodian is told, what it was told stands: a change of the book takes nothing back, and sends nothing
-that the custodian has rejected a second time. People may have settled that by hand. So they may with what was
-held back, once its day is over.
+A change of SSIs never cancels an instruction already sent, nor resends one that the custodian rejected: users
+may have settled it manually. The same holds for a held instruction once its day is over.
 """
 
 import sqlite3
@@ -32,9 +31,9 @@ that is rebuilt comes to the same."""
 def completed(
     connection: sqlite3.Connection, due: SettlementInstruction, before: Sequence[Instructed], time_zone: str
 ) -> SettlementInstruction:
-    """Complete an instruction from its owner's book, and compare it with the counterparty's claim.
+    """Complete an instruction from its owner's SSIs, and compare it with the counterparty's details.
 
-    before: all instructions of the fund, the latest last.
+    before: all earlier instructions for the fund, the latest last.
     """
     if before and before[-1].standing is not Standing.CANCELLED:
         as_told = _as_told(due, before[-1].instruction)
@@ -98,7 +97,7 @@ def _with_accounts(stated: SettlementSide, known: SettlementSide | None) -> Sett
 
 
 def disputes_about(connection: sqlite3.Connection, reference: str) -> tuple[Dispute, ...]:
-    """List the differences for which an instruction is held."""
+    """List the settlement details on which the parties differ, for which an instruction is held."""
     rows = each(connection, "SELECT instruction FROM instruction WHERE reference = ?", reference)
     return tuple(
         one for (text,) in rows for one in find_disputes(SettlementInstruction.model_validate_json(text))
@@ -111,7 +110,7 @@ def _is_unchanged(due: SettlementInstruction, last: Instructed) -> bool:
 
 
 def is_left_to_people(connection: sqlite3.Connection, last: Instructed, time_zone: str) -> bool:
-    """Whether people may have settled by hand what no custodian carries out."""
+    """Return whether an unsent or rejected instruction may have been settled manually by now."""
     if last.standing is Standing.REFUSED:
         return True
     times = each(connection, _DAYS, last.instruction.reference)

@@ -1,8 +1,4 @@
-"""Standing details as people type them: by field, on the page or as the rows of a CSV file.
-
-detail_of(fields) -> StandingDetail        raises FieldsWrongError
-details_in(rows)                           all rows of a file; raises FieldsWrongError, which names the line
-"""
+"""Parse SSIs as users enter them: in a form on the page, or as rows of a CSV file."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
@@ -29,7 +25,7 @@ _AS_TYPED = frozenset({"account", "participant", "safekeeping", "account_name", 
 
 
 class FieldsWrongError(ValueError):
-    """What is wrong with which fields."""
+    """An entered SSI has invalid fields; `wrong` maps each field to its error."""
 
     def __init__(self, wrong: Mapping[str, str], line: int | None = None) -> None:
         place = f"line {line}, " if line is not None else ""
@@ -38,13 +34,13 @@ class FieldsWrongError(ValueError):
 
 
 def cleaned(fields: Mapping[str, str | None]) -> dict[str, str]:
-    """All fields as the book has them; empty where nothing was typed."""
+    """Return all SSI fields trimmed, with codes in capitals and missing fields empty."""
     stripped = {name: (fields.get(name) or "").strip() for name in FIELDS}
     return {name: text if name in _AS_TYPED else text.upper() for name, text in stripped.items()}
 
 
 def detail_of(fields: Mapping[str, str | None], line: int | None = None) -> StandingDetail:
-    """The detail that fields state. line: of a file."""
+    """Parse entered fields into an SSI. Raises FieldsWrongError, which cites `line` if given."""
     typed: dict[str, Any] = {name: text or None for name, text in cleaned(fields).items()}
     side = {detail: typed.pop(name) for name, detail in SIDE.items()}
     try:
@@ -54,7 +50,7 @@ def detail_of(fields: Mapping[str, str | None], line: int | None = None) -> Stan
 
 
 def details_in(rows: Iterable[ListRow]) -> tuple[StandingDetail, ...]:
-    """The details of a file, whose columns are FIELDS."""
+    """Parse the rows of a file with the columns FIELDS into SSIs. Raises FieldsWrongError."""
     return tuple(detail_of({**row.cells, "since": _day(row.cells["since"])}, row.line) for row in rows)
 
 

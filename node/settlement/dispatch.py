@@ -1,4 +1,4 @@
-"""Queues messages for custodians, or holds them and releases them later."""
+"""Queue settlement instructions for custodians, or hold them and release them later."""
 
 import sqlite3
 from collections.abc import Callable, Iterator, Sequence
@@ -35,7 +35,7 @@ _WRITABLE: Final = {
 
 
 class Dispatcher:
-    """Sends what `Instructing` has written down. Used by the writer's thread alone."""
+    """Sends or holds the instructions that `Instructing` has recorded. Writer thread only."""
 
     def __init__(self, deliveries: Deliveries, find_evidence: FindEvidence) -> None:
         self._deliveries = deliveries
@@ -74,7 +74,7 @@ class Dispatcher:
         clear_hold(connection, reference)
 
     def withdraw(self, connection: sqlite3.Connection, record: InstructionRecord) -> None:
-        """Cancel a held instruction. A person must confirm that where people have instructed by hand."""
+        """Cancel a held instruction. If it was instructed manually, a user must confirm that."""
         reference = record.instruction.reference
         if record.hold is not None and record.hold.reason is HoldReason.DISMISSED:
             return
@@ -119,9 +119,9 @@ class Dispatcher:
 
 
 def as_it_was_sent(message: SettlementInstruction) -> SettlementInstruction:
-    """Add the quantity type with which this node has sent an instruction, where it has not recorded that.
+    """Add the quantity type with which an older release sent an instruction without recording it.
 
-    Releases that recorded none sent a face amount exactly where there was accrued interest.
+    Those releases sent a face amount exactly when there was accrued interest.
     """
     if message.quantity_type is None and message.has_interest:
         return replace(message, quantity_type=QuantityType.FACE_AMOUNT)

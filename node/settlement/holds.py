@@ -1,8 +1,8 @@
-"""Messages to custodians that this node should have sent and holds, each with its reason.
+"""Instructions and cancellations that this node holds back from custodians, each with its reason.
 
-A hold is local: the institution's other SPs take the message for sent. So only the holder releases it, and it
-tells them on the ledger if it withdraws it instead (`withdraw`). Holds are rows of `setting`, which judges
-cannot write: the writer alone decides about them, and a reload cannot cross with a judge's work.
+A hold is local: the institution's other providers assume that the message was sent. So only the holder
+releases it, and tells them on the ledger if it withdraws it instead (`withdraw`). Holds are rows of
+`setting`, which match workers cannot write, so a reload cannot race with a worker.
 """
 
 import sqlite3
@@ -31,7 +31,7 @@ _REASON: Final = "hold reason/"  # none for a missing file, as earlier releases 
 
 
 class HoldReason(Term):
-    """Why a message is held."""
+    """The reason why a message to a custodian is held back."""
 
     NO_CUSTODIAN = "no_custodian"  # no client's file here names the fund
     KIND_IN_DOUBT = "kind_in_doubt"
@@ -40,14 +40,14 @@ class HoldReason(Term):
 
 
 class Hold(NamedTuple):
-    """A hold. details: the doubt about the kind, or the settlement details that cannot be written."""
+    """The reason why an instruction is held. details: the doubt, or the fields that cannot be encoded."""
 
     reason: HoldReason
     details: tuple[str, ...] = ()
 
     @property
     def doubt(self) -> KindDoubt | None:
-        """What is in doubt about the kind of security."""
+        """The doubt about the kind of security, if that is the reason for the hold."""
         return KindDoubt(self.details[0]) if self.reason is HoldReason.KIND_IN_DOUBT else None
 
 
@@ -77,7 +77,7 @@ def parse_hold(text: str) -> Hold:
 
 
 def record_hold(connection: sqlite3.Connection, lei: str, reference: str, hold: Hold) -> None:
-    """Hold a message. It waits for its release unless it is dismissed or overdue."""
+    """Record a hold on a custodian message, which awaits release unless dismissed or overdue."""
     if hold.reason is HoldReason.DISMISSED or hold.doubt is KindDoubt.OVERDUE:
         drop_setting(connection, f"{_WAITS}{reference}")
     else:
@@ -94,7 +94,7 @@ def clear_hold(connection: sqlite3.Connection, reference: str) -> None:
 
 
 def withdraw(connection: sqlite3.Connection, lei: str, reference: str) -> None:
-    """Tell all SPs of the institution that an instruction which never left is cancelled."""
+    """Record for all of an institution's providers that a never-sent instruction is cancelled."""
     cancellation = cancellation_reference(reference)
     status = CustodianStatus(stage=Stage.CANCELLED, reasons=(Reason(text="it was never sent"),))
     answer = CustodianAnswer(reference=f"W{cancellation[1:]}", about=cancellation, statuses=(status,))
@@ -104,19 +104,19 @@ def withdraw(connection: sqlite3.Connection, lei: str, reference: str) -> None:
 
 
 def stop_waiting(connection: sqlite3.Connection, item: WorkItem) -> None:
-    """Never release the message of an item that an operator has dismissed."""
+    """Mark a held instruction as dismissed by an operator, so that it is never released."""
     reference = item.key.rpartition("/")[2]
     if item.kind is WorkKind.INSTRUCTION and is_waiting(connection, reference):
         record_hold(connection, item.institution, reference, Hold(HoldReason.DISMISSED))
 
 
 def is_waiting(connection: sqlite3.Connection, reference: str) -> bool:
-    """Return whether the message with this reference waits for its release."""
+    """Return whether the custodian message with this reference is held and awaits release."""
     return setting(connection, f"{_WAITS}{reference}") is not None
 
 
 def list_waiting(connection: sqlite3.Connection) -> list[tuple[str, str, Hold]]:
-    """List reference, institution and hold of the messages that wait for their release, in order."""
+    """List reference, institution and hold of the custodian messages that await release, in order."""
     rows = each(connection, _WAITING, len(_WAITS) + 1, f"{_WAITS}*")
     return [(reference, lei, parse_hold(text)) for reference, lei, text in rows]
 

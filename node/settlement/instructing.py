@@ -1,10 +1,8 @@
-"""Instructs custodians: for each fund of a final trade, one instruction for each side that asks for it.
+"""Instruct custodians: one instruction per fund of a final trade, for each party that uses this service.
 
-    Instructing(register, deliveries).follow(connection, lei, result)
-
-All nodes that act for an institution write the same instructions down, from where on the ledger says that it
-instructs, and until where (node/settlement/span.py). The one through which it spoke last sends them. What was
-agreed before or after has been instructed otherwise, and stays out of this, whatever becomes of it.
+All nodes that act for an institution record the same instructions, within the ledger range in which it
+instructs (node/settlement/span.py). The provider through which it last submitted sends them. Trades agreed
+outside that range were instructed by other means, and are never touched.
 """
 
 import sqlite3
@@ -59,7 +57,7 @@ _STANDS = (TradeStatus.CHANGE_REQUESTED,)
 
 
 class Instructing:
-    """Used by the writer's thread alone."""
+    """Creates, cancels and replaces settlement instructions as trades change. Writer thread only."""
 
     def __init__(self, register: Register, deliveries: Deliveries) -> None:
         self._register = register
@@ -70,7 +68,7 @@ class Instructing:
         self._evidence: tuple[str, dict[str, KindEvidence]] = ("", {})  # of the last result, by its id
 
     def say_begun(self, connection: sqlite3.Connection, sp: str, size: int) -> None:
-        """Have the ledger say for whom custodians are instructed from here on. sp: this one. size: of it."""
+        """Announce on the ledger the institutions that start instructing custodians at ledger `size`."""
         served = self._register.served_by(sp)
         for lei in self._deliveries.instructing():
             if lei in served and lei not in self._said and span_of(connection, lei) is None:
@@ -78,18 +76,18 @@ class Instructing:
                 queue_public(connection, begun(self._register, lei, size))
 
     def take(self, connection: sqlite3.Connection, document: Document) -> None:
-        """Instruct for an institution from where on it says, or no longer. Raises SealBrokenError."""
+        """Apply an institution's notice that it starts or stops instructing. Raises SealBrokenError."""
         since = take_word(connection, document)
         if since is not None:
             for trade in outcome_table.trades_final_since(connection, since):
                 self.go_on(connection, document.broker, trade)
 
     def follow(self, connection: sqlite3.Connection, lei: str, result: Result) -> None:
-        """Instruct what follows from a trade's result for one of its sides, now that it is final."""
+        """Issue the instructions that a final result requires for one party to the trade."""
         self.go_on(connection, lei, result.trade)
 
     def go_on(self, connection: sqlite3.Connection, lei: str, trade: str) -> None:
-        """The same once a custodian has answered."""
+        """Issue the instructions or cancellations now due for one party's side of a trade."""
         span = span_of(connection, lei)
         if span is not None:
             instruct = partial(self._go_on_with_trade, connection, lei, trade, span)
@@ -173,7 +171,7 @@ class Instructing:
             self._dispatcher.send(connection, told, message)
 
     def complete(self, connection: sqlite3.Connection, lei: str) -> None:
-        """Send what was held back, if an institution's book has now what was missing."""
+        """Send an institution's incomplete instructions whose missing details its SSIs now supply."""
         for trade in instruction_table.incomplete_trades(connection, lei):
             self.go_on(connection, lei, trade)
 
@@ -250,7 +248,7 @@ class Instructing:
         return self._evidence[1][lei]
 
     def look_for_custodians(self, connection: sqlite3.Connection, sp: str) -> None:
-        """Try held messages again if clients' files have changed; raise alarms for the rest. sp: this one."""
+        """Retry held messages if client settings have changed, and raise alarms for the rest."""
         served = self._deliveries.served
         for reference, _, _ in list_waiting(connection) if served is not self._looked_among else ():
             self._release(connection, reference)
@@ -293,7 +291,7 @@ def _write_down(
 
 
 def keep_instruction(connection: sqlite3.Connection, lei: str, told: Told) -> bool:
-    """Keep an instruction that another SP has written down; whether it was not known."""
+    """Store an instruction that another provider recorded; return whether it was new."""
     one = told.instruction
     said = (told.position, canonical_bytes(one).decode(), told.standing.value, taking_back(one).reference)
     row = (one.reference, lei, told.trade, told.account, told.number, *said, told.latest)

@@ -1,7 +1,7 @@
-"""Collects what the messages of a trade state about the kind of security, from this node's own records.
+"""Collect what a trade's messages state about the kind of security, from this node's own records.
 
-Only the node that received a message knows its statement. Messages that an earlier release received have
-none on record, so they are decoded again.
+Only the node that received a message knows its statement. Messages that an older release received have none
+on record, so they are decoded again.
 """
 
 import json
@@ -33,7 +33,7 @@ _FILES_KEPT = 4  # decoded: the trades of one file are mostly agreed one after t
 def collect_evidence(
     connection: sqlite3.Connection, served: Served, network: Network, result: Result, sources: Iterable[str]
 ) -> dict[str, KindEvidence]:
-    """Return the evidence for each side of a trade, by its LEI. sources: of its messages, the latest last."""
+    """Return by LEI each party's evidence of units or face amount. sources: digests, the latest last."""
     latest = dict.fromkeys((result.broker, result.investor), KindStatement.NONE)
     percent_price = dict.fromkeys(latest, Decimal(0))
     for source in sources:

@@ -1,4 +1,4 @@
-"""What the SPs of an institution tell one another of its custodians, on the ledger and for them alone."""
+"""Settlement records that an institution's providers share on the ledger, readable only by them."""
 
 from datetime import date
 from typing import Annotated, Literal
@@ -12,14 +12,14 @@ from canonical.settlement.next_step import Standing
 
 
 class Answered(Canonical):
-    """What a custodian has answered, or a person has heard from it."""
+    """Ledger note with a custodian's response, received by message or entered by a user."""
 
     said: Literal["answered"] = "answered"
     answer: CustodianAnswer
 
 
 class EarlierAnswer(Canonical):
-    """An answer as the ledger has it. day: with which it goes."""
+    """A custodian's response with its ledger position, and the business day it is destroyed with."""
 
     position: int
     day: date
@@ -27,7 +27,7 @@ class EarlierAnswer(Canonical):
 
 
 class Told(Canonical):
-    """An instruction of the past, for an SP that acts for the institution since: a row of `instruction`."""
+    """A past instruction and its responses, handed over to an institution's new provider."""
 
     said: Literal["told"] = "told"
     trade: str
@@ -41,9 +41,9 @@ class Told(Canonical):
 
 
 class Begun(Canonical):
-    """The text of a document: the institution instructs for what is agreed from a position on.
+    """Ledger document: the institution instructs custodians for trades agreed from position `since`.
 
-    since: below zero where it ends there. Releases that know no end read that, and take no notice.
+    A negative `since` ends instructing at that position. Older releases read and ignore that.
     """
 
     since: int

@@ -1,4 +1,4 @@
-"""Loads instructions from the store, each with its state."""
+"""Load settlement instructions from the store, each with its state."""
 
 import datetime
 import sqlite3
@@ -37,9 +37,9 @@ _STATES: Final = {
 
 @dataclass(frozen=True, slots=True)
 class InstructionRecord:
-    """An instruction with all that this node knows of it.
+    """A settlement instruction with its custodian's responses and its state.
 
-    standing: as all SPs of the institution have it. hold: why this node has not sent it, unknown to them.
+    standing: the status that all of the institution's providers share. hold: local reason for not sending.
     """
 
     institution: str
@@ -58,7 +58,7 @@ class InstructionRecord:
 
     @property
     def is_rejected_at_earlier_release(self) -> bool:
-        """Whether a node of an earlier release has received its rejection, and so takes it for dead."""
+        """Whether an older release received its rejection, and so treats the instruction as dead."""
         own = (one for one in self.answers if one.about == self.instruction.reference)
         is_unmarked = any(status.stage is Stage.REFUSED for one in own for status in one.statuses)
         return is_unmarked and self.progress.state is State.REJECTED
@@ -78,7 +78,7 @@ def find_instruction(connection: sqlite3.Connection, reference: str) -> Instruct
 
 
 def known_answers(connection: sqlite3.Connection, lei: str, reference: str) -> list[EarlierAnswer]:
-    """Load the answers to an instruction and to its cancellation, in the order of the ledger."""
+    """Load the custodian's responses to an instruction and to its cancellation, in ledger order."""
     return [
         EarlierAnswer(
             position=position,

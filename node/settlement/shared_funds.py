@@ -1,4 +1,4 @@
-"""Whether several custodians share an institution's funds so that each fund has one of them."""
+"""Check that each of an institution's funds has exactly one custodian."""
 
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -9,7 +9,7 @@ FUNDS_MAX = 10  # that a sentence names
 
 
 def unclear_custodians(clients: Iterable[ClientSettings], network: Network) -> Iterator[str]:
-    """What is wrong with it, in sentences for operators."""
+    """Yield a message for operators about the funds that have several custodians, or none."""
     by_institution: dict[str, list[ClientSettings]] = {}
     for one in clients:
         if one.instructions:

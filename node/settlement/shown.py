@@ -1,4 +1,4 @@
-"""How the funds of a trade settle, as one of its sides sees it."""
+"""The settlement status of each fund of a trade, as one party sees it."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -28,14 +28,13 @@ _STUCK = (Standing.REFUSED, Standing.KEPT)
 
 @dataclass(frozen=True, slots=True)
 class Settling:
-    """The last instruction of a fund. stage: what its custodian said last. why: in English and Japanese.
+    """Settlement status of a fund's latest instruction, for display.
 
-    lacks: the details without which it was not sent. settled: how much has, so far.
-    turn: who must act on what the custodian said last. custodian: its BIC, where known.
-    is_second: an instruction that this one has replaced is live, or has settled, after all.
-    standing: `incomplete` until this node's link has delivered it. hold: why this node does not send it.
-    doubt: why it was not sent, where the kind of security is in doubt.
-    cancellation_nak, is_reinstated: as in `Progress`.
+    stage: the custodian's last status. why: reasons in English and Japanese. lacks: missing details that kept
+    it from being sent. settled: the quantity so far. turn: who must act next. custodian: its BIC, if known.
+    is_second: an instruction that this one replaced is still live or has settled. standing: `incomplete`
+    until this node's link has delivered it. hold: why this node does not send it. doubt: about the kind of
+    security. cancellation_nak, is_reinstated: as in `Progress`.
     """
 
     account: str
@@ -60,7 +59,7 @@ class Settling:
 
     @property
     def is_stuck(self) -> bool:
-        """Whether somebody must act, or it will not settle as agreed."""
+        """Whether the fund will not settle as agreed unless somebody acts."""
         if self.state is State.HELD:
             return self.is_second or self.hold is None or self.hold.reason is not HoldReason.DISMISSED
         is_reported = self.standing is Standing.INSTRUCTED and self.turn is not Turn.NOBODY
@@ -69,12 +68,12 @@ class Settling:
 
 
 def settling(connection: sqlite3.Connection, institution: str, trade: str) -> tuple[Settling, ...]:
-    """How each fund of a trade settles; nothing for a side that instructs nobody."""
+    """Return each fund's settlement status; empty for a party that instructs no custodian."""
     return tuple(settling_by_account(connection, institution, trade).values())
 
 
 def settling_by_account(connection: sqlite3.Connection, institution: str, trade: str) -> dict[str, Settling]:
-    """The same by `account_key`."""
+    """Return the settlement status of each fund of a trade, keyed by `account_key`."""
     funds = load_funds(connection, institution, trade)
     return {account: _settling(connection, records) for account, records in funds.items()}
 

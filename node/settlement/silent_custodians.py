@@ -1,4 +1,4 @@
-"""Custodians that do not say whether they have cancelled an instruction: what takes its place waits."""
+"""Raise alarms for custodians that leave a cancellation unanswered, which blocks its replacement."""
 
 import sqlite3
 from typing import Final
@@ -12,7 +12,7 @@ _ALARM = "custodian silent"
 
 
 def tell_silent_custodians(connection: sqlite3.Connection, now: int) -> None:
-    """Raise an alarm for each custodian that has left a cancellation without an end for too long.
+    """Raise an alarm for each custodian that has left a cancellation unresolved for too long.
 
     now: in microseconds since 1970, UTC.
     """

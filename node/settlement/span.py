@@ -1,11 +1,6 @@
-"""From where on an institution instructs its custodians by the word of the ledger, and until where.
+"""The range of ledger positions in which an institution has its custodians instructed.
 
-    begun(register, lei, size)          for the ledger: it begins there
-    ended(register, lei, size)          it ends there
-    take_word(connection, document)     from the ledger
-    span_of(connection, lei)
-
-What was agreed in between is instructed, with all that becomes of it later.
+Trades agreed within the range are instructed, including all their later changes.
 """
 
 import sqlite3
@@ -28,19 +23,19 @@ _SPAN = """
 
 
 class Span(NamedTuple):
-    """Positions. until: None while it goes on."""
+    """Ledger positions between which an institution instructs custodians. until: None if ongoing."""
 
     since: int
     until: int | None
 
 
 def begun(register: Register, lei: str, size: int) -> DocumentEntry:
-    """The institution instructs for what is agreed from here on. size: of the ledger."""
+    """Build the entry by which an institution starts instructing trades agreed from ledger `size` on."""
     return _sealed(register, lei, size)
 
 
 def ended(register: Register, lei: str, size: int) -> DocumentEntry:
-    """It does not for what is agreed from here on."""
+    """Build the entry by which an institution stops instructing trades agreed from ledger `size` on."""
     return _sealed(register, lei, -size)
 
 
@@ -50,9 +45,9 @@ def _sealed(register: Register, lei: str, since: int) -> DocumentEntry:
 
 
 def take_word(connection: sqlite3.Connection, document: Document) -> int | None:
-    """From where on the institution instructs, if that is new. Raises SealBrokenError.
+    """Store a start or end notice; return the start position if it is new. Raises SealBrokenError.
 
-    Several SPs may say at once that it begins: the first one counts.
+    If several providers announce a start at once, the first counts.
     """
     try:
         said = from_canonical_bytes(BEGUN, document.text).since
@@ -72,6 +67,6 @@ def take_word(connection: sqlite3.Connection, document: Document) -> int | None:
 
 
 def span_of(connection: sqlite3.Connection, lei: str) -> Span | None:
-    """What holds for an institution; None where it has never instructed."""
+    """Return the range in which an institution instructs custodians; None if it never has."""
     rows = each(connection, _SPAN, lei, _ENDED)
     return Span(*rows[0]) if rows else None

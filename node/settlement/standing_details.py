@@ -1,13 +1,8 @@
-"""The book of standing details: where an institution's securities settle, for its own SPs alone.
+"""An institution's standing settlement instructions (SSIs), readable only by its own providers.
 
-    take(connection, position, document)        from the ledger
-    sealed(register, institution, said)         for the ledger
-    changes(connection, institution)            all that was ever proposed, and what was said to it
-    details_for(connection, institution, account)        what holds for a fund
-
-A change is a document that an institution has with itself: it outlives the day on which it was written. It
-counts once another person has approved it. Each answer has a higher number than all that its SP knew of, so
-that all SPs come to one book, in whatever order they read it.
+A change is a ledger document that the institution addresses to itself, so it outlives the day on which it was
+written. It counts once a second user has approved it. Each decision is numbered above all that its provider
+knew, so all providers derive the same SSIs in whatever order they read.
 """
 
 import sqlite3
@@ -34,7 +29,7 @@ log = structlog.get_logger(__name__)
 
 
 class Proposed(Canonical):
-    """What somebody wants to have in the book. at: microseconds since 1970, UTC."""
+    """A user's proposal to add or change SSIs. at: microseconds since 1970, UTC."""
 
     said: Literal["proposed"] = "proposed"
     person: Annotated[str, Field(min_length=1)]
@@ -44,7 +39,7 @@ class Proposed(Canonical):
 
 
 class Answered(Canonical):
-    """What another person says to it. about: the id of the change's document, in hexadecimal."""
+    """A second user's approval or rejection of an SSI proposal. about: its document id, in hex."""
 
     said: Literal["answered"] = "answered"
     person: Annotated[str, Field(min_length=1)]
@@ -61,26 +56,26 @@ _SAID: TypeAdapter[Proposed | Answered] = TypeAdapter(
 
 
 class Change(NamedTuple):
-    """A proposal, and the first answer of somebody else. id: of its document."""
+    """An SSI proposal with the first decision by another user, if any. id: of its document."""
 
     id: str
     proposed: Proposed
     answer: Answered | None
 
     def is_by(self, name: str, full_name: str) -> bool:
-        """Whether that person has proposed it, under this name or at another SP."""
+        """Return whether this user made the proposal, under this login or at another provider."""
         return is_same_person((name, full_name), (self.proposed.person, self.proposed.full_name))
 
 
 class Entry(NamedTuple):
-    """An entry of the book, and the change that brought it."""
+    """An approved SSI with the change that introduced it."""
 
     detail: StandingDetail
     change: Change
 
 
 def take(connection: sqlite3.Connection, position: int, document: Document) -> None:
-    """Take what an institution has written for itself, and bring its book up to date."""
+    """Store an SSI proposal or decision from the ledger, and rebuild the institution's SSIs."""
     row = (document.id, document.broker, position, document.text.decode("utf-8", "replace"))
     connection.execute("INSERT OR IGNORE INTO standing_change VALUES (?, ?, ?, ?)", row)
     connection.execute("DELETE FROM standing_detail WHERE institution = ?", (document.broker,))
@@ -94,14 +89,14 @@ def take(connection: sqlite3.Connection, position: int, document: Document) -> N
 
 
 def sealed(register: Register, institution: str, said: Proposed | Answered) -> DocumentEntry:
-    """The entry by which all SPs that act for an institution learn what somebody has said."""
+    """Encrypt an SSI proposal or decision as a ledger entry for the institution's providers."""
     sides = (institution, institution)
     document = new_document(register.id, *sides, About.STANDING_DETAILS, canonical_bytes(said))
     return seal_document(document, lasting_readers(register, *sides))
 
 
 def changes(connection: sqlite3.Connection, institution: str) -> tuple[Change, ...]:
-    """All changes of an institution's book, in the order of their answers; those without one come last."""
+    """Return all SSI changes of an institution in order of decision, undecided ones last."""
     said = dict(_said(connection, institution))
     answers = sorted(
         ((one.number, name, one) for name, one in said.items() if isinstance(one, Answered)),
@@ -128,7 +123,7 @@ def changes(connection: sqlite3.Connection, institution: str) -> tuple[Change, .
 
 
 def book(every: Iterable[Change]) -> tuple[Entry, ...]:
-    """What was approved, the last word for each keys and date."""
+    """Return the approved SSIs: the latest for each combination of keys and effective date."""
     found: dict[tuple[Keys, date], Entry] = {}
     for change in every:
         if change.answer is not None and change.answer.approves:
@@ -137,14 +132,14 @@ def book(every: Iterable[Change]) -> tuple[Entry, ...]:
 
 
 def details_for(connection: sqlite3.Connection, institution: str, account: str) -> list[StandingDetail]:
-    """The entries of the book that may be for a fund."""
+    """Return an institution's SSIs that may apply to a fund: its own, and those for all funds."""
     query = "SELECT detail FROM standing_detail WHERE institution = ? AND account IN ('', ?)"
     rows = each(connection, query, institution, account)
     return [StandingDetail.model_validate_json(text) for (text,) in rows]
 
 
 def has_book(connection: sqlite3.Connection, institution: str) -> bool:
-    """Whether anything is in an institution's book."""
+    """Return whether an institution has any approved SSI."""
     return bool(each(connection, "SELECT 1 FROM standing_detail WHERE institution = ? LIMIT 1", institution))
 
 

@@ -1,8 +1,8 @@
-"""What a node is given before it starts: settings, secrets, a network file, a folder for its data.
+"""Everything that a node needs before it starts: settings, secrets, a network file and a data folder.
 
 settings                        node.toml and one file for each client
-key_protection                  the secrets that protect the private keys
-cards, founding                 a network is founded: a card from each provider, one file that all sign
-node_folder, trial              a node's folder is written; a network of one, to try out
-data_folder                     where the node keeps what it has: locked, and for one network
+key_protection                  the passphrase or token that protects the private keys
+cards, founding                 founding a network: a card from each provider, and one file that all sign
+node_folder, trial              writing a node's folder; a one-member trial network
+data_folder                     the node's data folder: locked, and tied to one network
 """

@@ -1,4 +1,4 @@
-"""The mail and web addresses that settings may name."""
+"""Validated types for mail and web addresses in settings."""
 
 from typing import Annotated
 

@@ -1,9 +1,6 @@
-"""An SP's card: the public part of its keys, which the others need to found a network with it or to admit it.
+"""Member cards: an SP's public keys, which others need to found a network with it or to admit it.
 
-    make_member       an SP's keys, and its card
-    sign_card         an institution's signature on the delegation that a card asks of it
-
-What is secret has mode 0600 and stays in the keys folder.
+The private keys stay in the keys folder, with mode 0600.
 """
 
 import datetime
@@ -34,9 +31,9 @@ class SetupError(YakujoError):
 
 
 class Card(Canonical):
-    """What an SP tells the other founders: its own key, and those of its delegations by institution.
+    """An SP's public keys for the other members: its own, and those of its delegations by institution.
 
-    identity_keys: of the institutions that have signed theirs.
+    identity_keys: of the institutions that have signed their delegations.
     """
 
     member: Member
@@ -44,14 +41,14 @@ class Card(Canonical):
     identity_keys: Mapping[Lei, str] = Field(default_factory=dict)
 
     def asked_of(self, lei: str) -> Delegation:
-        """The delegation that the SP asks an institution for. Raises SetupError."""
+        """Return the delegation that the SP requests from an institution. Raises SetupError."""
         asked = self.delegations.get(lei)
         if asked is None:
             raise SetupError(f"the card of {self.member.sp} does not ask {lei} for a delegation")
         return asked
 
     def fingerprint_of(self, lei: str) -> str:
-        """What people compare before an institution signs: of the delegation's keys, 32 hex digits."""
+        """Return 32 hex digits that identify a delegation's keys, for comparison before signing."""
         asked = self.asked_of(lei)
         keys = f"yakujo delegation 1\n{asked.sp}\n{asked.encryption_key}\n{asked.signing_key}\n"
         return hashlib.sha256(keys.encode()).hexdigest()[:32]
@@ -60,9 +57,9 @@ class Card(Canonical):
 def make_member(
     folder: Path, sp: str, institutions: Sequence[str], passphrase: bytes | None, bic: str | None = None
 ) -> Card:
-    """Make the SP's keys in `folder`/keys and its card.
+    """Generate an SP's private keys in `folder`/keys, and write and return its public card.
 
-    Raises SetupError where a name cannot be one, KeyFileExistsError where there are some keys.
+    Raises SetupError for an invalid name, and KeyFileExistsError if keys exist.
     """
     check_names(sp_name(sp), institutions, bic)
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -73,7 +70,7 @@ def make_member(
 
 
 def sp_name(text: str) -> str:
-    """An SP's name. Raises SetupError where it cannot be one."""
+    """Return `text` if it is a valid SP name, else raise SetupError."""
     if SP_NAME.fullmatch(text) is None:
         raise SetupError(f"{text!r} cannot be an SP's name: use a-z, 0-9 and -, at most 32 characters")
     return text
@@ -85,7 +82,7 @@ class _Names(Canonical):
 
 
 def check_names(sp: str, institutions: Sequence[str], bic: str | None = None) -> None:
-    """Raise SetupError where the card of an SP could not name these, before keys are made for them."""
+    """Raise SetupError if an LEI or the BIC for an SP's card is invalid. Call it before making keys."""
     try:
         _Names(institutions=tuple(institutions), bic=bic)
     except ValidationError as error:
@@ -93,7 +90,7 @@ def check_names(sp: str, institutions: Sequence[str], bic: str | None = None) ->
 
 
 def card_of(sp: str, keys: NodeKeys, bic: str | None) -> Card:
-    """The public part of `keys`."""
+    """Build an SP's member card from the public parts of `keys`."""
     return Card(
         member=Member(sp=sp, signing_key=signing_text(keys.signing.public_key()), bic=bic),
         delegations={
@@ -108,7 +105,7 @@ def card_of(sp: str, keys: NodeKeys, bic: str | None) -> Card:
 
 
 def load_card(path: Path) -> Card:
-    """The card in `path`. Raises SetupError."""
+    """Load a member card from `path`. Raises SetupError."""
     tables = tables_in(path, SetupError)
     try:
         return Card.model_validate(tables)
@@ -120,9 +117,9 @@ def load_card(path: Path) -> Card:
 
 
 def sign_card(card: Card, network_name: str, identity: Identity, until: datetime.date | None = None) -> Card:
-    """The card with an institution's signature on its delegation. Raises SetupError where there is none.
+    """Return the card with an institution's delegation signed. Raises SetupError if none is requested.
 
-    until: the last business day that the delegation is for.
+    until: the last business day on which the delegation is valid.
     """
     asked = card.asked_of(identity.lei).model_copy(update={"until": until})
     signature = sign_delegation(network_name, identity.lei, asked, identity.signing)

@@ -1,4 +1,4 @@
-"""A node's data folder: one process at a time works on it, for one network."""
+"""A node's data folder, which is locked by one process at a time and belongs to one network."""
 
 import fcntl
 import os
@@ -17,12 +17,12 @@ from node.store.store import STORE_FILE, keep_setting
 
 STREAM = "LEDGER"  # of the first generation
 LOCK_FILE = "lock"
-_LOOKS, _LOOK_SECONDS = 20, 0.05  # a command that asks whether a node runs holds the lock for a moment
+_LOOKS, _LOOK_SECONDS = 20, 0.05  # `is_running` holds the lock briefly
 
 
 @contextmanager
 def alone(folder: Path) -> Iterator[IO[bytes]]:
-    """Hold the folder's lock: two nodes on one store would destroy it. A node that dies frees it."""
+    """Lock the data folder until the block or process ends: two nodes would destroy one store."""
     with (folder / LOCK_FILE).open("wb") as lock:
         os.fchmod(lock.fileno(), 0o600)
         if not any(_is_taken(lock) for _ in range(_LOOKS)):
@@ -53,22 +53,22 @@ def is_running(data_folder: Path) -> bool:
 
 
 def is_brought_back(data_folder: Path) -> bool:
-    """Whether no process has worked on this store yet: a backup has all of it but the lock."""
+    """Return whether the store was copied from a backup and not used since: it has no lock file."""
     return (data_folder / STORE_FILE).exists() and not (data_folder / LOCK_FILE).exists()
 
 
 def server_folder(settings: NodeSettings) -> Path:
-    """Where the node's own nats-server keeps all that it has."""
+    """Return the folder of the embedded nats-server's data."""
     return settings.data_folder / "nats"
 
 
 def name_old_days(connection: sqlite3.Connection, settings: NodeSettings) -> None:
-    """Have whoever reads the store find the files of old days where node.toml says that they lie."""
+    """Record node.toml's folder of archived days in the store, so that its readers find the files."""
     if settings.old_days is not None:
         keep_setting(connection, FOLDER, str(settings.old_days.folder))
 
 
 def check_network(connection: sqlite3.Connection, network: Network) -> None:
-    """Note to which network a new store belongs, and raise NetworkError where one belongs to another."""
+    """Bind a new store to this network. Raises NetworkError if the store belongs to another."""
     refuse_another(connection, network)
     keep_setting(connection, "network", network.id.hex())

@@ -1,11 +1,6 @@
-"""A network is founded: its file is made of a plan and the founders' cards, then each founder signs it.
+"""Founding a network: its file is assembled from a plan and the founders' cards, and each founder signs it.
 
-    assemble(plan, cards)             the network, not signed yet
-    own_signature(network, sp, key)   a founder's signature; write_signature puts it into a file
-    with_file(network, path)          the network with the signature in such a file
-    found_alone(plan, cards, …)       all of it at once, where one hand has every key
-
-All of these files hold public things alone.
+All files involved hold only public data.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -32,13 +27,13 @@ from node.setup.market_clocks import with_clocks
 from node.setup.node_folder import write_toml
 
 NEW_NETWORKS: Mapping[str, Any] = {"contract": NEWEST, "route_tls": True}
-"""What holds in a network whose plan does not say. Networks that are there already go on as they are."""
+"""Defaults for a new network's plan. Existing networks are not affected."""
 
 
 def assemble(plan: Mapping[str, Any], cards: Iterable[Card]) -> Network:
-    """The network of a plan (a network without members' and institutions' keys) and the founders' cards.
+    """Build an unsigned network from a plan (a network without keys) and the founders' cards.
 
-    Raises SetupError where the two do not fit, or an institution has not signed.
+    Raises SetupError if they do not fit together, or an institution has not signed its delegation.
     """
     cards = sorted(cards, key=lambda card: card.member.sp)
     _check_cards(plan, cards)
@@ -63,7 +58,7 @@ def assemble(plan: Mapping[str, Any], cards: Iterable[Card]) -> Network:
 
 
 def _speaking_first(relationship: Mapping[str, Any]) -> Mapping[str, Any]:
-    """A new relationship, with its rules saying that each side speaks before it hears if they are silent."""
+    """Return a new relationship with `own_figures_first` on, unless its rules set it."""
     rules = relationship.get("rules", {})
     agreeing = {"own_figures_first": True, **rules.get("agreeing", {})}
     return {**relationship, "rules": {**rules, "agreeing": agreeing}}
@@ -100,7 +95,7 @@ def _delegated(lei: object, cards: Sequence[Card]) -> dict[str, Any]:
 
 
 class SignatureFile(Canonical):
-    """A founder's signature. network: the id of what it is of, hexadecimal. signature: base64."""
+    """A file with a founder's signature. network: the signed network's id, hexadecimal. signature: base64."""
 
     network: str
     sp: SpName
@@ -108,7 +103,7 @@ class SignatureFile(Canonical):
 
 
 def own_signature(network: Network, sp: str, key: Ed25519PrivateKey) -> SignatureFile:
-    """The signature of the founder `sp`. Raises SetupError where it is none, or has another key."""
+    """Sign a network as the founder `sp`. Raises SetupError if it is no founder or has another key."""
     founder = next((member for member in network.members if member.sp == sp), None)
     if founder is None:
         raise SetupError(
@@ -123,12 +118,12 @@ def own_signature(network: Network, sp: str, key: Ed25519PrivateKey) -> Signatur
 
 
 def write_signature(path: Path, signature: SignatureFile) -> None:
-    """Write a signature, for the other founders."""
+    """Write a founder's signature to a TOML file for the other founders."""
     write_toml(path, signature)
 
 
 def with_file(network: Network, path: Path) -> Network:
-    """The network with the signature in a file. Raises SetupError where it is not one of this network."""
+    """Return the network with the founder's signature from `path` added. Raises SetupError if invalid."""
     try:
         signature = SignatureFile.model_validate(toml_of(path.read_bytes()))
     except OSError as error:
@@ -142,7 +137,7 @@ def with_file(network: Network, path: Path) -> Network:
 
 
 def with_signature(network: Network, sp: str, signature: str) -> Network:
-    """The network with a founder's signature. Raises SetupError where it is not one of this network."""
+    """Return the network with a founder's signature added. Raises SetupError if it does not verify."""
     kept = {one.sp: one for one in network.signatures} | {sp: FoundingSignature(sp=sp, signature=signature)}
     signed = network.model_copy(update={"signatures": tuple(kept[name] for name in sorted(kept))})
     if not is_founding_signature(network, sp, signature):
@@ -151,7 +146,7 @@ def with_signature(network: Network, sp: str, signature: str) -> Network:
 
 
 def unsigned(network: Network) -> list[str]:
-    """The founders whose signatures are missing."""
+    """Return the names of the founders that have not signed the network yet."""
     signed = {one.sp for one in network.signatures}
     return [member.sp for member in network.members if member.sp not in signed]
 
@@ -162,7 +157,7 @@ def found_alone(
     identities: Iterable[Identity],
     founders: Mapping[str, Ed25519PrivateKey],
 ) -> Network:
-    """A network whose every key is in one hand, for trials and tests. founders: signing keys by SP."""
+    """Assemble and fully sign a network with all keys at hand, for trials. founders: signing keys by SP."""
     signed = list(cards)
     for identity in identities:
         asked = [identity.lei in card.delegations for card in signed]

@@ -1,4 +1,4 @@
-"""What a node's private keys are wrapped with, as its settings say."""
+"""Loading the passphrase or token that protects a node's private keys."""
 
 from adapters.secret_files import passphrase_in, secret_text_in
 from node.keys.pkcs11 import TokenPlace, TokenWrapping
@@ -7,7 +7,7 @@ from node.setup.settings import NodeSettings
 
 
 def protection(settings: NodeSettings) -> Protection:
-    """What the private keys are wrapped with: a token, a passphrase, or nothing. Raises SecretFileError."""
+    """Return the configured protection of the keys: token, passphrase or None. Raises SecretFileError."""
     token = settings.token
     if token is None:
         return passphrase_in(settings.passphrase_file)

@@ -1,6 +1,6 @@
-"""A market's clock, worked out from its time zone where a file leaves it out.
+"""Deriving a market's UTC offsets from its time zone, when a file does not list them.
 
-Members vote on the changes themselves: time zones that are installed on machines differ.
+Members vote on the explicit offsets, because time zone databases differ between machines.
 """
 
 from collections.abc import Iterator, Mapping
@@ -18,7 +18,7 @@ _DAY, _MINUTE = timedelta(days=1), timedelta(minutes=1)
 
 
 def with_clock(market: Mapping[str, Any], since: date) -> dict[str, Any]:
-    """A market's table with its clock. since: its first trade date, if it names none. Raises SetupError."""
+    """Add UTC offsets to a market's TOML table. since: the default first trade date. Raises SetupError."""
     whole = {"from_trade_date": since, **market}
     zone, first = whole.get("time_zone"), whole["from_trade_date"]
     if "clock" not in whole and isinstance(zone, str) and isinstance(first, date):
@@ -27,10 +27,10 @@ def with_clock(market: Mapping[str, Any], since: date) -> dict[str, Any]:
 
 
 def with_clocks(plan: Mapping[str, Any]) -> dict[str, Any]:
-    """A plan whose markets have clocks. They are for all trades that their calendars know."""
+    """Add UTC offsets to all markets of a plan, starting from the first day of each one's calendar."""
     markets, calendars = plan.get("markets", ()), plan.get("calendars", ())
     if not _are_tables(markets) or not _are_tables(calendars):
-        return dict(plan)  # what is wrong is told with all else
+        return dict(plan)  # validation reports this later
     first = {one.get("name"): one.get("first") for one in calendars}
     known = [with_clock(one, first.get(one.get("calendar")) or _NEVER) for one in markets]
     return {**plan, **({"markets": known} if known else {})}

@@ -1,4 +1,4 @@
-"""The files of a node's folder, written: settings, clients, the network file."""
+"""Writing the files of a node's folder: settings, clients and the network file."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -34,7 +34,7 @@ def write_node(folder: Path, network: Network, settings: NodeSettings, cluster_s
 
 
 def write_client(folder: Path, client: ClientSettings) -> None:
-    """Write one client's file."""
+    """Write a client's settings to `folder`/<name>.toml."""
     write_tree(folder / f"{client.name}.toml", client.model_dump(mode="json", exclude_none=True))
 
 
@@ -44,5 +44,5 @@ def write_toml(path: Path, value: Canonical) -> None:
 
 
 def write_tree(path: Path, tree: Mapping[str, Any]) -> None:
-    """Write TOML whole or not at all; readable by its owner alone."""
+    """Write a mapping as a TOML file atomically, readable only by its owner."""
     write_private(path, tomli_w.dumps(tree).encode())

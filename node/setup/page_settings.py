@@ -1,4 +1,4 @@
-"""The settings of the page that people open: the section [page] of node.toml."""
+"""The settings of the web page for users: the section [page] of node.toml."""
 
 from collections.abc import Container, Iterator
 from decimal import Decimal
@@ -31,22 +31,22 @@ EVERYWHERE = frozenset({"", "0.0.0.0", "::", "[::]"})  # noqa: S104 - as hosts: 
 
 
 class Act(StrEnum):
-    """What a person does about a trade on the page."""
+    """The kinds of action that a user can take on a trade on the web page."""
 
-    ACCEPT = "accept"  # the other side's figures, in the place of one's own
+    ACCEPT = "accept"  # the counterparty's figures instead of one's own
     AFFIRM = "affirm"  # the broker's figures, where there are none of one's own
-    CONFIRM = "confirm"  # the same, as the broker says it of the investor's
+    CONFIRM = "confirm"  # the investor's figures, by a broker that has none of its own
     CONSENT = "consent"  # to a change of an agreed trade
-    CANCEL = "cancel"  # the same, where the other side takes back all of it
+    CANCEL = "cancel"  # consent to the counterparty's cancellation
     REFUSE = "refuse"
     CORRECT = "correct"  # one's own figures, typed over
 
 
 class ApprovalSettings(BaseModel):
-    """What a second person has to approve before it is sent for an institution.
+    """A four-eyes rule: which of an institution's actions a second user must approve before sending.
 
-    acts: kinds of action, however they are sent (node.acts.effect); everything if empty. above: the trade's
-    amount, before or after, from which on, in its currency.
+    acts: the kinds of action, however they are sent (node.acts.effect); all if empty. above: the threshold
+    for the trade's amount, before or after the action, in the trade's currency.
     """
 
     model_config = CLOSED
@@ -57,11 +57,10 @@ class ApprovalSettings(BaseModel):
 
 
 class ProxySettings(BaseModel):
-    """An OpenID Connect proxy in front of the page: whoever it names is signed in.
+    """An OpenID Connect proxy in front of the web page. The user that it names is signed in.
 
-    addresses: from which it connects. name_header: where it writes the person's name. secret_header: where it
-    proves itself, with what stands in secret_file. sign_out_url: where a browser ends its session at the
-    proxy.
+    addresses: from which it connects. name_header: carries the user's name. secret_header: authenticates the
+    proxy with the contents of secret_file. sign_out_url: ends a browser's session at the proxy.
     """
 
     model_config = CLOSED
@@ -77,12 +76,11 @@ class ProxySettings(BaseModel):
 
 
 class PageSettings(BaseModel):
-    """Where the page for people is served. Any other address than loopback needs the certificate.
+    """The settings of the web page's server. Any address other than loopback needs the certificate.
 
-    addresses: how browsers reach it where that is not host and port; the first is what people are told.
-    idle_hours, hours_max: after which a person has to sign in again: without a click, and in any case.
-    operators_see: LEIs of the institutions that let this SP's operators see figures of their trades.
-    approvals: what needs two pairs of eyes; nothing if not given.
+    addresses: the URLs that browsers use, if not host and port; users are given the first. idle_hours,
+    hours_max: a session's idle and absolute limits. operators_see: LEIs of the institutions that let this
+    SP's operators see their trade figures. approvals: four-eyes rules; none by default.
     """
 
     model_config = CLOSED

@@ -1,4 +1,4 @@
-"""People's files beside a node's settings, as they are read together with these."""
+"""Reading the users' files in `people/` together with a node's settings."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -9,12 +9,12 @@ PeopleFiles = Mapping[Path, bytes]
 
 
 def people_beside(settings_file: Path) -> PeopleFiles:
-    """What each file says; nothing for one that cannot be read."""
+    """Return the bytes of each user's file in `people/` beside `settings_file`; empty if unreadable."""
     return {file: _said(file) for file in toml_files(settings_file.parent / "people")}
 
 
 def _said(file: Path) -> bytes:
     try:
         return file.read_bytes()
-    except OSError:  # told by whoever needs it
+    except OSError:  # reported where the file is used
         return b""

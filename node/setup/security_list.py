@@ -38,7 +38,7 @@ class SecurityList(BaseModel):
         return {**units, **dict.fromkeys(self.face_amount, QuantityType.FACE_AMOUNT)}
 
     def quantity_type(self, instrument: Instrument) -> QuantityType | None:
-        """Look a security up; None where the list does not have it."""
+        """Return whether a security settles by face amount or in units; None if it is not listed."""
         isin = instrument.isin or ""
         names = (isin, instrument.japan_code, *(isin[:length] for length in range(len(isin) - 1, 1, -1)))
         return next((self._types[name] for name in names if name in self._types), None)

@@ -1,4 +1,4 @@
-"""The node as a service of systemd: its unit, its user and its folder, from the files in `systemd/`."""
+"""Installing the node as a systemd service, from the unit, user and folder templates in `systemd/`."""
 
 import subprocess
 import sys
@@ -26,9 +26,9 @@ _MADE_ALIVE = (
 
 
 def written_service(root: Path, folder: Path, user: str) -> list[Path]:
-    """Write the service's files below `root`, for a node in `folder` that runs as `user`; their paths.
+    """Write the systemd files under `root` for a node in `folder` run by `user`; return their paths.
 
-    Raises SettingsError for what a unit cannot say.
+    Raises SettingsError if a path or name has characters that systemd would interpret.
     """
     programs = Path(sys.prefix).resolve() / "bin"
     instead = {PROGRAMS: str(programs), FOLDER: str(folder), USER: user}
@@ -58,7 +58,7 @@ def _adapted(text: str, instead: Mapping[str, str]) -> str:
 
 
 def make_alive() -> None:
-    """Have systemd make user and folder, and read the units. Raises SettingsError where it does not."""
+    """Make systemd create the user and folder and reload its units. Raises SettingsError on failure."""
     for command in _MADE_ALIVE:
         done = subprocess.run(command, capture_output=True, text=True, check=False)
         if done.returncode != 0:

@@ -51,7 +51,7 @@ TimeOfDay = Annotated[datetime.time, BeforeValidator(_written_time)]
 LOOPBACK = frozenset({"127.0.0.1", "localhost", "::1"})
 
 
-PROCESSES_USUAL_MAX = 8  # more would wait for the one that writes
+PROCESSES_USUAL_MAX = 8  # more would only wait for the writer
 
 
 def processors() -> int:
@@ -61,7 +61,7 @@ def processors() -> int:
 
 
 def usual_processes(count: int) -> int:
-    """One more than there are processors: the one that writes and the others wait for each other."""
+    """Return the default process count: one more than the processors, capped, as they wait on each other."""
     return min(count + 1, PROCESSES_USUAL_MAX) if count > 1 else 1
 
 
@@ -70,16 +70,16 @@ class SettingsError(YakujoError):
 
 
 class Settings(BaseModel):
-    """Base of all settings: closed, so that a misspelt name is an error."""
+    """Base of all settings models. Unknown keys are errors, so that misspellings are caught."""
 
     model_config = CLOSED
 
 
 class EmbeddedLedger(Settings):
-    """The daemon runs its own nats-server. routes: "host:port" of the other members' cluster ports.
+    """Settings for a nats-server that the daemon runs itself. routes: "host:port" of peers' cluster ports.
 
     host: where the other members reach the cluster port. route_tls: whether the members' nats-servers encrypt
-    what they say to one another; if not given, as the network file says.
+    their connections; by default as in the network file.
     """
 
     kind: Literal["embedded"]
@@ -93,9 +93,9 @@ class EmbeddedLedger(Settings):
 
 
 class ExternalLedger(Settings):
-    """A nats-server that somebody else runs, such as systemd. password_file: mode 0600.
+    """Settings for an externally managed nats-server, such as one under systemd. password_file: mode 0600.
 
-    fence_command: what stops that server where its copy of the ledger is damaged, as an argument list.
+    fence_command: the argument list that stops that server if its copy of the ledger is damaged.
     """
 
     kind: Literal["external"]
@@ -107,27 +107,24 @@ class ExternalLedger(Settings):
 
 
 class ClientSettings(Settings):
-    """One client of this SP.
+    """The settings of one client system of this SP.
 
-    institution: for whom it speaks. mappings: the folder of its dialect, shipped or its own.
-    reads: the native messages it may send, by type, and the mapping that reads each.
-    copies: which of the other side's messages it gets a copy of, and the mapping that writes each.
-    Neither is given where its format is the canonical layout itself: that needs no mappings.
-    staff: the same for what its institution's own people send on the page.
-    format, link: one of adapters/catalog.py, with its own settings.
-    xsd_folder: the same as in `format`, for formats that have it.
-    drop_copy: it belongs to a third party, such as a custodian, that gets these copies. It sends nothing or,
-    as a trust bank with [reads], its own affirmations.
-    "agreed": it gets them once both sides agree on the trade; true: at once.
-    funds: the accounts of which a third party hears, where it holds some of the funds; all if empty.
-    result: the mapping that tells a third party that a trade is agreed, or that this does not hold any more.
-    instructions: the mappings that write settlement instructions, for a custodian, trust bank or depository:
-    of an agreed trade it gets one for each fund. Only with drop_copy = "agreed".
-    securities: which securities such a custodian settles by face amount, and which in units.
-    missing_after_seconds: how long the messages of one trade wait for one another before the client hears
-    which are missing.
-    backup: this is where the institution comes when its other SP is down; from its first message here on, it
-    is answered here about what it said through other SPs as well, on the same business day, and gets copies.
+    institution: the LEI that it acts for. mappings: the folder of its mappings, shipped or its own. reads:
+    the mapping for each native message type that it may send. copies: the mapping for each kind of
+    counterparty message that it gets a copy of. The canonical format needs neither. staff: like copies, for
+    what its institution's users send on the page. format, link: from adapters/catalog.py, with their
+    settings. xsd_folder: as in `format`, for formats that have it.
+
+    drop_copy: it is a third party, such as a custodian, that gets these copies: at once if true, or once both
+    sides agree if "agreed". It sends nothing, except a trust bank's affirmations under [reads]. funds: the
+    accounts that a third party is informed of; all if empty. result: the mapping that reports to a third
+    party that a trade is agreed, or no longer is. instructions: the mappings that write a settlement
+    instruction per fund of an agreed trade; only with drop_copy = "agreed". securities: which of them such a
+    custodian settles by face amount, and which in units.
+
+    missing_after_seconds: how long a trade's messages wait for each other before the missing ones are
+    reported. backup: the institution's fallback when its other SP is down. From its first message here, it
+    also gets answers and copies for what it sent through other SPs on that business day.
     """
 
     name: Annotated[
@@ -205,7 +202,7 @@ class ClientSettings(Settings):
 
     @property
     def whole_format(self) -> FormatSettings:
-        """The format's settings together with what stands elsewhere in the file."""
+        """The format's settings, merged with `xsd_folder` and the format options that the link sets."""
         elsewhere = {"xsd_folder": self.xsd_folder, **self.link.of_format}
         own = type(self.format).model_fields
         found = {name: value for name, value in elsewhere.items() if name in own and value is not None}
@@ -222,10 +219,10 @@ class TokenSettings(Settings):
 
 
 class ApiSettings(Settings):
-    """Where the API listens. Any other address than loopback needs the certificate, as PEM, and its key.
+    """The settings of the HTTP API. Any address other than loopback needs a PEM certificate and its key.
 
-    answer_seconds: for one question to the store. questions: how many of one client at once, and how many of
-    all clients that take long.
+    answer_seconds: the time limit of one store query. questions: the most concurrent queries per client, and
+    the most long-running ones in total.
     """
 
     host: Annotated[str, HOST] = "127.0.0.1"
@@ -247,7 +244,7 @@ class MetricsSettings(Settings):
 
 
 class WebhookSettings(Settings):
-    """Who gets notices of alarms as JSON, by POST. token_file: of a bearer token that is sent along."""
+    """A webhook that receives alarms as JSON by POST. token_file: holds a bearer token to send."""
 
     url: WebAddress
     token_file: Path | None = None
@@ -261,13 +258,13 @@ class WebhookSettings(Settings):
 
 
 class TelemetrySettings(WebhookSettings):
-    """Which collector gets the node's metrics by OpenTelemetry, and every how many seconds."""
+    """The OpenTelemetry collector that receives the node's metrics, and the interval in seconds."""
 
     seconds: Annotated[float, Field(ge=5, le=3_600)] = 60.0
 
 
 class MailSettings(Settings):
-    """Who gets notices of alarms by mail, and the mail server that takes them.
+    """The mail server and recipients for alarm notices.
 
     security: "starttls" is usual at port 587, "tls" at 465. password_file: of `user`.
     """
@@ -290,11 +287,11 @@ class MailSettings(Settings):
 
 
 class AlarmSettings(Settings):
-    """Who is told of alarms, and when some are raised.
+    """The destinations of alarm notices, and the thresholds of some alarms.
 
-    before_deadline_seconds: how long before a deadline open trades are one. member_silent_seconds: how long a
-    member's node may be silent. client_late_seconds: how much later than ever in the last
-    days a client may send its first message of the day.
+    before_deadline_seconds: how long before a deadline open trades raise an alarm. member_silent_seconds: how
+    long a member's node may be silent. client_late_seconds: how much later than on any recent day a client's
+    first message may come.
     """
 
     webhook: WebhookSettings | None = None
@@ -310,14 +307,14 @@ def _usual(alarms: AlarmSettings) -> bool:
 
 
 class DiskSettings(Settings):
-    """When input is refused for want of room: at full_percent used, or with less than low_bytes free."""
+    """The limits at which client input is paused: full_percent used, or less than low_bytes free."""
 
     full_percent: Annotated[int, Field(ge=50, le=99)] = 85
     low_bytes: Annotated[int, Field(ge=16 * 1024 * 1024)] = 512 * 1024 * 1024
 
 
 class OldDaysSettings(Settings):
-    """Where messages and ledger blocks go when they are so many days old, at night by the network's clock."""
+    """The nightly move of messages and blocks older than `after_days` to `folder`. at: network time."""
 
     folder: Path
     after_days: Annotated[int, Field(ge=1, le=36_500)] = 90
@@ -325,12 +322,11 @@ class OldDaysSettings(Settings):
 
 
 class NodeSettings(Settings):
-    """One node. provider_bic: of the SP, for the headers of its messages.
+    """The settings of one node, from node.toml. provider_bic: the SP's BIC for message headers.
 
-    scrub_at: when, by the network's clock, the whole archive is read again each night.
-    processes: how many work for the node, beside nats-server, the FIX engine and the page; if not given, as
-    many as the host can use.
-    Where a file with a secret is named, `credential:NAME` stands for one that systemd has given the service.
+    scrub_at: when the whole archive is verified each night, in network time. processes: how many work for the
+    node, besides nats-server, the FIX engine and the page; by default as many as the host can use. In place
+    of a secret's file, `credential:NAME` names a systemd credential.
     """
 
     sp: Annotated[
@@ -359,12 +355,12 @@ class NodeSettings(Settings):
 
     @property
     def processes_here(self) -> int:
-        """How many processes work for the node on this host."""
+        """The number of node processes: as configured, or the default for this host."""
         return self.processes or usual_processes(processors())
 
     @property
     def file(self) -> Path | None:
-        """Where they were read; None for settings that were not read from files."""
+        """The path of node.toml; None if the settings were not read from files."""
         return self._file
 
     @property
@@ -374,11 +370,11 @@ class NodeSettings(Settings):
 
     @property
     def people_files(self) -> PeopleFiles:
-        """Those of people who open the page, with what they said when the settings were read."""
+        """The users' files, with their contents at the time when the settings were read."""
         return self._people
 
     def with_people(self, files: PeopleFiles) -> "NodeSettings":
-        """The same settings with these people's files."""
+        """Return a copy of the settings with these users' files."""
         found = self.model_copy()
         found._people = files
         return found
@@ -388,7 +384,7 @@ Model = TypeVar("Model", bound=BaseModel)
 
 
 def load_settings(path: Path) -> NodeSettings:
-    """The settings in `path` and in `clients/*.toml` beside it. Raises SettingsError."""
+    """Load node.toml from `path`, and `clients/*.toml` beside it. Raises SettingsError."""
     wrong, settings = list[str](), None
     try:
         settings = load_without_clients(path)
@@ -401,9 +397,9 @@ def load_settings(path: Path) -> NodeSettings:
 
 
 def load_readable(path: Path) -> tuple[NodeSettings, tuple[str, ...]]:
-    """The settings without the clients whose files are wrong, and what is wrong with those.
+    """Load the settings, skipping invalid client files; return them and those files' errors.
 
-    Raises SettingsError where `path` itself is wrong.
+    Raises SettingsError if `path` itself is invalid.
     """
     settings, wrong = load_without_clients(path), list[str]()
     clients = _clients(path.absolute(), wrong)
@@ -412,7 +408,7 @@ def load_readable(path: Path) -> tuple[NodeSettings, tuple[str, ...]]:
 
 
 def load_without_clients(path: Path) -> NodeSettings:
-    """The settings in `path` alone: a client's file may be wrong. Raises SettingsError."""
+    """Load only node.toml from `path`, ignoring the clients' files. Raises SettingsError."""
     path = path.absolute()
     if os.path.isdir(path.parent) and not os.path.lexists(path):  # noqa: PTH112 - it never raises
         remedy = "Write the node's folder behind the command"
@@ -427,7 +423,7 @@ def load_without_clients(path: Path) -> NodeSettings:
 
 
 def with_clients_of_now(settings: NodeSettings) -> NodeSettings:
-    """The settings with the clients' files read again; as they were where one of them is wrong."""
+    """Return the settings with the clients' files read again, or unchanged if any of them is invalid."""
     if settings._file is None:
         return settings
     wrong = list[str]()
@@ -442,7 +438,7 @@ def _client_files(path: Path) -> tuple[Path, ...]:
 def _clients(path: Path, wrong: list[str]) -> tuple[ClientSettings, ...]:
     """The clients of all files beside node.toml; the mistakes of all of them go into `wrong`."""
     clients, files = dict[str, ClientSettings](), dict[str, str]()
-    if fault := hidden(path.parent / "clients"):  # they are not gone, and a node must not let go of them
+    if fault := hidden(path.parent / "clients"):  # unreadable clients must not count as removed
         wrong.append(fault)
     for file in _client_files(path):
         try:
@@ -459,12 +455,12 @@ def _clients(path: Path, wrong: list[str]) -> tuple[ClientSettings, ...]:
 
 
 def client_in(path: Path) -> ClientSettings:
-    """The client in one file. Raises SettingsError."""
+    """Load one client's settings file. Raises SettingsError."""
     return settings_file(path, ClientSettings)
 
 
 def settings_file(path: Path, model: type[Model], said: bytes = b"") -> Model:
-    """What one file says, or has said. Raises SettingsError with all that is wrong in it."""
+    """Validate a TOML file, or its earlier bytes `said`, as `model`. Raises SettingsError."""
     return _load(path, model, _tree(path, said))
 
 

@@ -1,4 +1,4 @@
-"""The files of clients, of people and of mappings in their folders."""
+"""Listing the TOML files in a folder of clients, users or mappings."""
 
 import os
 from collections.abc import Iterator
@@ -8,16 +8,16 @@ from typing import Final
 from adapters.unreadable import unreadable
 
 _LEFT_BESIDE: Final = ("._", ".#")
-"""How names begin that macOS and Emacs give to files of their own beside an ordinary one."""
+"""Name prefixes of the helper files that macOS and Emacs create beside ordinary ones."""
 
 
 def toml_files(folder: Path, pattern: str = "*.toml") -> tuple[Path, ...]:
-    """Those that count, in order; none where there is no such folder."""
+    """Return a folder's TOML files, sorted, without macOS and Emacs helper files; empty if it is missing."""
     return tuple(sorted(file for file in folder.glob(pattern) if not file.name.startswith(_LEFT_BESIDE)))
 
 
 def hidden(folder: Path) -> str:
-    """Why nobody can tell which files are in a folder; empty where there is none, or all is well."""
+    """Return an error text if a folder exists but cannot be listed, else an empty string."""
     try:
         os.listdir(folder)  # noqa: PTH208 - as `glob` does, which passes over what it may not read
     except OSError as error:
@@ -26,7 +26,7 @@ def hidden(folder: Path) -> str:
 
 
 def misnamed(folder: Path) -> Iterator[str]:
-    """What is wrong with the names of files that were probably meant to count."""
+    """Yield an error text for each file that is ignored because of a suffix such as .TOML or .toml.txt."""
     for file in sorted(folder.glob("*")):
         plain = file.name.lower().removesuffix(".txt")
         if plain.endswith(".toml") and not file.name.endswith(".toml") and not file.name.startswith("."):

@@ -1,6 +1,6 @@
-"""A network of one, made for trying out: an SP with a broker and an asset manager that exchange files.
+"""A one-member trial network: an SP with a broker and an asset manager that exchange files.
 
-It is made of the same plan, clients' files and samples that are shipped as examples in conf/.
+It is built from the example plan, client files and samples in conf/.
 """
 
 import secrets
@@ -30,10 +30,9 @@ _APART = 1_000
 
 
 def make_trial(folder: Path, sp: str, first_port: int, passphrase_file: Path | None) -> Network:
-    """Make a node in `folder` that runs at once. Raises SetupError, KeyFileError.
+    """Create a ready-to-run trial node in `folder`. Raises SetupError, KeyFileError.
 
-    first_port: the nats-server takes it and the next two, the page another one. passphrase_file: encrypts the
-    private keys.
+    first_port: the first of the nats-server's three ports. passphrase_file: encrypts the private keys.
     """
     shipped = shared_folder("conf")
     plan = tomllib.loads((shipped / "plan.toml").read_text(encoding="utf-8"), parse_float=Decimal)
@@ -54,12 +53,12 @@ def make_trial(folder: Path, sp: str, first_port: int, passphrase_file: Path | N
 
 
 def page_port(first_port: int) -> int:
-    """Of a trial's page: far enough away for other trials to have their ports between."""
+    """Return a trial node's web page port, 1,000 away so that other trials' ports fit between."""
     return first_port + _APART if first_port < PORT_MAX - _APART else first_port - _APART
 
 
 def ledger_alone(first_port: int) -> EmbeddedLedger:
-    """The node's own nats-server, which takes this port and the next two."""
+    """Return the settings of a stand-alone embedded nats-server on `first_port` and the next two."""
     return EmbeddedLedger(
         kind="embedded",
         client_port=first_port,
@@ -70,7 +69,7 @@ def ledger_alone(first_port: int) -> EmbeddedLedger:
 
 
 def found_in(folder: Path, plan: Mapping[str, Any], settings: NodeSettings) -> Network:
-    """Make a node in `folder` whose network has no other. It gets keys for all institutions of the plan.
+    """Create a one-member network's node in `folder`, with keys for all institutions of the plan.
 
     Raises SetupError, KeyFileError.
     """
@@ -87,7 +86,7 @@ def found_in(folder: Path, plan: Mapping[str, Any], settings: NodeSettings) -> N
 
 
 def lay_out_examples(folder: Path, sp: str) -> None:
-    """Put what a founder edits beside his keys: plan.toml and node.toml. Keeps what is there."""
+    """Copy the example plan.toml and node.toml into a founder's folder, keeping existing files."""
     shipped = shared_folder("conf")
     for name in ("plan.toml", NODE_FILE):
         if not (folder / name).exists():

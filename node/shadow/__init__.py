@@ -1,1 +1,1 @@
-"""Trying the node beside the system that it is to replace: past messages, and a node that answers nobody."""
+"""Test the node beside the system it will replace: replay past messages, or run a silent shadow node."""

@@ -1,4 +1,4 @@
-"""Two native messages about the same thing, compared by what they mean, and why they differ."""
+"""Compare two native messages field by field, by meaning, and classify each difference."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ _SMALL = Decimal("0.01")  # a difference by rounding is no larger part of a figu
 
 
 class Cause(StrEnum):
-    """Why a field differs, as far as its two values tell."""
+    """The reason why a field differs between the two systems, judged from its two values."""
 
     ROUNDING = "rounding"
     FIGURE = "another figure"
@@ -26,7 +26,7 @@ class Cause(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Differing:
-    """A field that the two systems do not say alike. at: its native name. field: the canonical one."""
+    """A field whose value differs between the systems. at: its native name. field: its canonical name."""
 
     at: str
     field: str
@@ -36,19 +36,19 @@ class Differing:
 
 
 def differences(new: Fields, old: Fields, known: WrittenFields) -> Iterator[Differing]:
-    """What differs between two native messages, in the order of the new one's fields."""
+    """Yield the differences between two native messages, in the order of the new one's fields."""
     yield from _of_trees(new, old, (), known)
 
 
 def unwritten(fields: Fields, known: WrittenFields) -> Iterator[str]:
-    """The fields of a message that no mapping writes: nobody can say what they should hold."""
+    """Yield the fields of a message that no mapping writes, and that therefore cannot be compared."""
     for names, _ in _leaves(fields, ()):
         if known.at(names) is None and not names[-1].startswith("@"):
             yield "/".join(names)
 
 
 def words(fields: Fields, known: WrittenFields) -> str:
-    """How a message explains itself to a person."""
+    """Return a message's free-text explanation; empty if it has none."""
     found = ((known.at(names), text) for names, text in _leaves(fields, ()))
     return next((text for field, text in found if field is not None and field.is_words), "")
 
@@ -103,14 +103,14 @@ def _number(meaning: object) -> Decimal | None:
 
 
 def _is_rounded(one: Decimal, other: Decimal) -> bool:
-    """Whether two figures are one, rounded otherwise: they differ by one in the last place of the coarser."""
+    """Return whether two figures differ only by rounding: by one in the last place of the coarser."""
     places = (int(figure.as_tuple().exponent) for figure in (one, other))
     apart = abs(one - other)
     return apart <= Decimal(1).scaleb(max(places)) and apart <= _SMALL * max(abs(one), abs(other))
 
 
 def _paired(new: Sequence[Fields], old: Sequence[Fields]) -> Iterator[tuple[Fields, Fields]]:
-    """Entries about the same: by their first fields, where these tell them apart; else by their order."""
+    """Pair group entries by their first fields if those are unique, otherwise by position."""
     one, other = _named(new), _named(old)
     if one is None or other is None or not one.keys() & other.keys():
         for number in range(max(len(new), len(old))):

@@ -1,4 +1,4 @@
-"""One file with copies: what the client has sent, and what the other system has answered."""
+"""Read a file of copied traffic: a client's messages, and the old system's answers."""
 
 import hashlib
 from collections.abc import Sequence
@@ -19,10 +19,10 @@ _BEGIN = b"8=FIX"
 
 @dataclass(frozen=True, slots=True)
 class Copies:
-    """Messages, each with a name of its own that it has again where it is read again.
+    """The messages read from one copied file, each with a name that is stable across re-reads.
 
-    done: how many bytes of the file need not be read again once it has grown. size: how many there were, or
-    were read of a log that is read piece by piece.
+    done: bytes that need not be read again when the file grows. size: the file's size, or the bytes read so
+    far of a log that is read in chunks.
     """
 
     sent: tuple[tuple[str, bytes], ...] = ()
@@ -32,9 +32,9 @@ class Copies:
 
 
 def copies_in(path: Path, file: FileIdentity, client: ClientSettings, done: int, *, is_sent: bool) -> Copies:
-    """What a file has from its byte `done` on. is_sent: a file without a log is what the client sent.
+    """Read the messages in a file from byte `done` on. is_sent: a non-log file came from the client.
 
-    Raises OSError, also where somebody still writes the file.
+    Raises OSError, also if the file is still being written.
     """
     if speaks_fix(client):
         with path.open("rb") as opened:
@@ -50,7 +50,7 @@ def copies_in(path: Path, file: FileIdentity, client: ClientSettings, done: int,
 
 
 def _logged(raw: bytes, client: ClientSettings, done: int) -> Copies:
-    """The client's messages in a log, and those to it. The last one is read again: it may not be whole."""
+    """Split a log into messages from and to the client. The last may be partial, so it is read again."""
     heard = [RecordedHeader.of(message) for message in recording(raw).messages]
     business = [one for one in heard if one.type not in ADMINISTRATIVE]
     own = comp_id_of(client) or _sender(business, client)
@@ -63,7 +63,7 @@ def _logged(raw: bytes, client: ClientSettings, done: int) -> Copies:
 
 
 def _read_bytes(raw: bytes) -> int:
-    """Where the last message of a piece begins; its end, where there is none in all of it."""
+    """Return the offset of a chunk's last message; the chunk's end if a full chunk has none."""
     last = raw.rfind(_BEGIN)
     return len(raw) if last <= 0 and len(raw) == PIECE_BYTES else max(last, 0)
 
@@ -75,7 +75,7 @@ def _is_answer(one: RecordedHeader, own: str) -> bool:
 
 
 def _sender(heard: Sequence[RecordedHeader], client: ClientSettings) -> str:
-    """The client's CompID by what it sends; empty where the log has only what it was answered."""
+    """Infer the client's CompID from the message types; empty if the log has only answers."""
     try:
         return sender_in(heard, client.reads)
     except PastMessagesError:

@@ -1,4 +1,4 @@
-"""What a comparison of two systems finds, grouped by client, message, field and cause."""
+"""Collect the differences between a shadow node and the old system, by client, message, field and cause."""
 
 from collections import Counter
 from collections.abc import Callable, Collection, Sequence
@@ -18,11 +18,11 @@ MESSAGE = "message"
 System = Literal["new", "old"]
 
 Said = Sequence[list[Fields]]
-"""All that a system has told a client about one thing, in order; several messages may say it at once."""
+"""All that one system sent a client on one subject, in order; each entry may have several messages."""
 
 
 class Figures(PrintedModel):
-    """How many answers and copies a client got. unreadable: files in no layout of its mappings."""
+    """Counts of a client's answers and copies by comparison result. unreadable: files in no known layout."""
 
     client: str
     equal: int
@@ -33,10 +33,9 @@ class Figures(PrintedModel):
 
 
 class Group(PrintedModel):
-    """Differences in one field for one cause. new, old, reference, explanation: of the first message.
+    """The differences in one field that have one cause. at, field: its native and canonical names.
 
-    at, field: its native and its canonical name.
-    explanation: how the systems explain themselves, where they do.
+    new, old, reference and explanation (the systems' own free text) come from the first message.
     """
 
     client: str
@@ -52,7 +51,7 @@ class Group(PrintedModel):
 
 
 class Alone(PrintedModel):
-    """What one system alone has told. reference, explanation: of the first message."""
+    """A group of messages that only one system sent. reference, explanation: from the first message."""
 
     client: str
     system: System
@@ -64,7 +63,7 @@ class Alone(PrintedModel):
 
 
 class Unread(PrintedModel):
-    """Files in no layout of the client's mappings. field, text: what is wrong with the first one."""
+    """A count of files that fit none of the client's layouts. field, text: the first file's problem."""
 
     client: str
     system: System
@@ -74,7 +73,7 @@ class Unread(PrintedModel):
 
 
 class ShadowReport(PrintedModel):
-    """All of it. not_compared: native fields that the old system writes, and no mapping."""
+    """The result of `shadow report`. not_compared: fields that the old system writes but no mapping does."""
 
     since: datetime
     until: datetime
@@ -87,7 +86,7 @@ class ShadowReport(PrintedModel):
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One difference by itself. cause: also that one system alone has told it."""
+    """One difference as a spreadsheet row. cause may also be that only one system sent the message."""
 
     client: str
     reference: str
@@ -102,7 +101,7 @@ class Row:
 
 
 class Findings:
-    """Compares what clients were told. note: gets each difference. without: fields that do not matter."""
+    """A collector of differences between the systems. note: called for each. without: fields to ignore."""
 
     def __init__(self, note: Callable[[Row], None], without: Collection[str]) -> None:
         self._note = note
@@ -115,7 +114,7 @@ class Findings:
         self._shapes: set[Names] = set()
 
     def compare(self, told: ToldMessages, pair: tuple[About, About], new: Said, old: Said) -> None:
-        """Compare what both systems told a client about one thing."""
+        """Compare and count the messages that both systems sent a client on one subject."""
         client, (about, other) = told.client, pair
         self._pass_over(told, pair, new, old)
         found = self._differing(told, pair, new, old)
@@ -140,7 +139,7 @@ class Findings:
             self._groups[key] = known.model_copy(update={"messages": known.messages + 1})
 
     def alone(self, told: ToldMessages, system: System, about: About, said: Said) -> None:
-        """Count what one system alone has told a client."""
+        """Count a message that only one system sent to a client."""
         client = told.client
         self._count(client, f"only_{system}")
         status = told.fields[about.message].status(said[-1][0])
@@ -163,7 +162,7 @@ class Findings:
         self._alone[key] = known.model_copy(update={"messages": known.messages + 1})
 
     def unreadable(self, client: str, system: System, problem: Problem) -> None:
-        """Count a file that cannot be read; one of this node's where the mapping has changed since."""
+        """Count an unreadable file; it can be this node's own if the mapping has since changed."""
         self._count(client, "unreadable")
         first = Unread(client=client, system=system, files=0, field=problem.field, text=problem.text)
         known = self._unread.get((client, system), first)
@@ -173,7 +172,7 @@ class Findings:
         self._counts.setdefault(client, Counter())[what] += 1
 
     def _pass_over(self, told: ToldMessages, pair: tuple[About, About], new: Said, old: Said) -> None:
-        """Note which fields of the old system nobody can compare. What both have is the format's own."""
+        """Record the old system's unmapped fields. Fields that both systems have belong to the format."""
         about, other = pair
         shape = (other.message, *(name for one in old[-1] for name in one))
         if shape not in self._shapes:
@@ -185,9 +184,9 @@ class Findings:
     def _differing(
         self, told: ToldMessages, pair: tuple[About, About], new: Said, old: Said
     ) -> list[Differing]:
-        """What differs: the last word of either system must be among those of the other.
+        """List the differences. Each system's last message must be among those of the other.
 
-        Which of them was the last one there depends on when the copies came.
+        The order in the other system depends on when the copies arrived.
         """
         about, other = pair
         if about.message != other.message:
@@ -202,7 +201,7 @@ class Findings:
         return [found for found in every if not {found.at, found.field} & self._without]
 
     def report(self, since: datetime, until: datetime) -> ShadowReport:
-        """All of it, the most frequent first."""
+        """Build the report, with the most frequent findings first."""
         names = ("equal", "differing", "only_new", "only_old", "unreadable")
         return ShadowReport(
             since=since,
@@ -219,6 +218,6 @@ class Findings:
 
 
 def _explained(told: ToldMessages, *said: tuple[About, Said]) -> str:
-    """How the systems explain themselves; once where they use the same words."""
+    """Join both systems' free-text explanations, without repeating identical ones."""
     found = (words(messages[-1][0], told.fields[about.message]) for about, messages in said)
     return " / ".join(dict.fromkeys(filter(None, found)))

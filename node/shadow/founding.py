@@ -1,6 +1,6 @@
-"""`yakujo shadow init`: a node in a network of its own, which gets copies of clients' messages.
+"""`yakujo shadow init`: create a node in its own network that receives copies of clients' messages.
 
-Its keys are made for it alone: nothing that it signs counts anywhere else, and no other node reads it.
+The shadow has its own keys: its signatures are valid nowhere else, and no other node reads its ledger.
 """
 
 from collections.abc import Collection, Mapping
@@ -29,10 +29,10 @@ _KEYS = {"identity_key", "delegations"}
 def make_shadow(
     folder: Path, node: NodeSettings, names: Collection[str], first_port: int, plan: Path | None = None
 ) -> tuple[ClientSettings, ...]:
-    """Make a shadow of a node in `folder`, for some of its clients or all; gives them as they are there.
+    """Create a shadow of a node in `folder`, for the named clients or all; return their new settings.
 
-    plan: the parties, securities and funds, where they are not to be those of the node's network.
-    Raises SettingsError, SetupError, NetworkError.
+    plan: a file of parties, securities and funds to use instead of those of the node's network. Raises
+    SettingsError, SetupError, NetworkError.
     """
     if unknown := set(names) - {client.name for client in node.clients}:
         known = ", ".join(client.name for client in node.clients) or "none"
@@ -60,7 +60,7 @@ def make_shadow(
 
 
 def _copied(client: ClientSettings, folder: Path) -> ClientSettings:
-    """The client with its format and mappings, and nothing by which it could be reached."""
+    """Return the client's settings with its format and mappings, but no way to reach the client."""
     link = CopiesLinkSettings(
         sent_folder=folder / "copies" / client.name / "sent",
         answered_folder=folder / "copies" / client.name / "answered",
@@ -90,7 +90,7 @@ def _network(node: NodeSettings) -> Network:
 
 
 def _plan(known: Mapping[str, Any], leis: Collection[str]) -> dict[str, Any]:
-    """Who these trade with and what, as the plan of a shadow. Raises SettingsError where one is not known."""
+    """Build the shadow's plan from these institutions' master data. Raises SettingsError if unknown."""
     institutions = known.get("institutions", ())
     if strange := sorted(set(leis) - {one.get("lei") for one in institutions}):
         raise SettingsError(f"{strange[0]} is not among the institutions: add it, or leave its client out")

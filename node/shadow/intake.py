@@ -1,7 +1,7 @@
-"""Takes what a shadow is given: copies of clients' messages, and of what the other system answered.
+"""Import a shadow node's input: copies of clients' messages and of the old system's answers.
 
-It reads the folders and changes nothing in them. A file that grows, such as a log, is read on from where it
-ended before; after a crash the same copies come with the same names, and count once.
+The folders are only read. A growing file, such as a log, is resumed where the last read ended. After a crash
+the same copies get the same names, so they count once.
 """
 
 import asyncio
@@ -38,7 +38,7 @@ log = structlog.get_logger(__name__)
 
 
 class Intake:
-    """Takes copies for the clients of a shadow. folder: the node's data."""
+    """The task that polls the copy folders of a shadow node's clients. folder: the node's data folder."""
 
     def __init__(self, serving: Serving, store: Store, folder: Path) -> None:
         self._serving = serving
@@ -46,7 +46,7 @@ class Intake:
         self._folder = folder
 
     async def run(self, receive: Receive) -> None:
-        """Take copies until cancelled."""
+        """Import new copies until cancelled."""
         next_look: dict[str, float] = {}
         with Record(self._folder) as record:
             copies = _Copies(record, receive, self._serving.inbound.taken_in_sections)
@@ -69,7 +69,7 @@ class _Copies:
         self._faults: dict[str, str] = {}
 
     async def look(self, client: Client) -> float:
-        """Take what is new of a client's, what it sent first; in how many seconds to look again."""
+        """Import a client's new files, sent messages first; return the seconds until the next poll."""
         link = client.settings.link
         assert isinstance(link, CopiesLinkSettings), "a shadow has no other clients"
         if client.name not in self._taken:
@@ -83,7 +83,7 @@ class _Copies:
         return link.poll_seconds
 
     async def _take(self, client: Client, files: Sequence[File], *, is_sent: bool) -> None:
-        """Hand over what some files have. They are noted after that, so that a crash loses nothing."""
+        """Submit the messages in some files, and only then record the files, so a crash loses nothing."""
         read = await asyncio.to_thread(self._read, client, files, is_sent=is_sent)
         sent = [one for _, _, found in read for one in found.sent]
         arrivals = [Arrival(client.name, f"copy:{origin}", raw) for origin, raw in sent]
@@ -95,7 +95,7 @@ class _Copies:
         self._taken[client.name] |= taken
 
     async def _is_taken_in_sections(self, client: Client, path: Path, file: FileIdentity) -> bool:
-        """Have a file of very many rows read a section at a time; False where it must be read whole."""
+        """Import a very large file section by section; return False if it must be read whole."""
         try:
             with await asyncio.to_thread(open_whole, path, file) as opened:
                 digest = await asyncio.to_thread(_digest_of, path)
@@ -119,7 +119,7 @@ class _Copies:
     def _read(
         self, client: Client, files: Sequence[File], *, is_sent: bool
     ) -> list[tuple[Path, FileIdentity, Copies]]:
-        """What some files have, without those that cannot be read yet."""
+        """Read the files' messages, skipping files that cannot be read yet."""
         found = []
         for path, file in files:
             before = self._taken[client.name].get(str(path))
@@ -142,7 +142,7 @@ class _Copies:
 
 
 def _lots(files: Sequence[File], large: int) -> Iterator[list[File]]:
-    """Files to be taken together; each that is larger stands alone."""
+    """Group files into batches; a file above `large` bytes gets its own."""
     lot: list[File] = []
     for one in files:
         if lot and (len(lot) == TOGETHER or max(one[1].size, lot[-1][1].size) > large):
@@ -159,7 +159,7 @@ def _digest_of(path: Path) -> str:
 
 
 def _news(folder: Path, taken: Mapping[str, Taken]) -> list[File]:
-    """The files in a folder, and in those below, that are not taken as they are now; the oldest first."""
+    """List the new or changed files under a folder, oldest first."""
     files = ((path, file) for path, file in _files(folder) if _is_new(taken.get(str(path)), file))
     return sorted(files, key=lambda found: (found[1].changed_ns, str(found[0])))
 

@@ -1,4 +1,4 @@
-"""What a client has sent in the past: files as they came, and FIX messages in logs of whatever form."""
+"""Read a client's past messages from files as received, or from FIX logs of any form."""
 
 import gzip
 import hashlib
@@ -23,12 +23,12 @@ _BEGIN, _PACKED = b"8=FIX", ".gz"
 
 
 class PastMessagesError(YakujoError):
-    """There is nothing to read; the text says what to give instead."""
+    """No past messages can be read; the text says what to supply instead."""
 
 
 @dataclass(frozen=True, slots=True)
 class PastMessage:
-    """Bytes as the client sent them. file: its name in the folder. line: of a log; None for a whole file."""
+    """One message as the client sent it. file: its relative name. line: in a log; None for a whole file."""
 
     file: str
     line: int | None
@@ -36,15 +36,14 @@ class PastMessage:
 
     @property
     def place(self) -> str:
-        """Where a person finds it."""
+        """The message's location, as "file" or "file:line"."""
         return self.file if self.line is None else f"{self.file}:{self.line}"
 
 
 def files_in(folder: Path, takes: Callable[[str], bool]) -> list[Path]:
-    """The files in a folder and in those below it that the client's link takes; or the one that was named.
+    """List the files under a folder whose names `takes` accepts; a path to a file gives that file.
 
-    Names that begin with a point are of files that are not finished. Raises PastMessagesError where there is
-    none.
+    Names that begin with a dot are skipped as unfinished. Raises PastMessagesError if there are none.
     """
     if folder.is_file():
         return [folder]
@@ -62,9 +61,9 @@ def _is_hidden(path: Path, folder: Path) -> bool:
 
 
 def past_messages(folder: Path, speaking: Client, sender: str = "") -> Iterator[PastMessage]:
-    """What the client sent, file by file, or by sections where a file has very many rows.
+    """Yield a client's past messages file by file, or section by section for very large files.
 
-    sender: its CompID in logs, where its file does not say it. Raises PastMessagesError, OSError.
+    sender: the client's CompID in logs, if its settings lack it. Raises PastMessagesError, OSError.
     """
     client = speaking.settings
     root = folder if folder.is_dir() else folder.parent
@@ -112,7 +111,7 @@ def _contents(path: Path) -> bytes:
 
 
 def is_one_message(raw: bytes) -> bool:
-    """Whether the bytes are one FIX message as it came, not a log."""
+    """Return whether the bytes are a single raw FIX message rather than a log."""
     return raw.startswith(_BEGIN) and raw.count(b"\x01" + _BEGIN) + raw.count(b"\n" + _BEGIN) == 0
 
 
@@ -132,14 +131,14 @@ def _logged(path: Path, name: str, raw: bytes, client: ClientSettings, sender: s
 
 
 def is_said_by(one: RecordedHeader, comp_id: str) -> bool:
-    """Whether a client has sent a message, by itself or through a hub that passes on a copy (115)."""
+    """Return whether this CompID sent the message, directly or through a hub (tag 115)."""
     return comp_id != "" and comp_id in (one.sender, one.value("115"))
 
 
 def sender_in(heard: Collection[RecordedHeader], reads: Collection[str]) -> str:
-    """Who sends most of what only this client may send: a service provider sends other types itself.
+    """Return the CompID that sends most of this client's message types; a provider sends other types.
 
-    Raises PastMessagesError where nobody does.
+    Raises PastMessagesError if nobody sends them.
     """
     own = {kind for types in TYPES.values() for kind in types if kind in reads}
     said = Counter(one.sender for one in heard if one.type in (own or reads))

@@ -1,4 +1,4 @@
-"""What past messages say, each read as the node reads it: what goes on the ledger, or what is wrong."""
+"""Parse past messages as the node would, giving either their canonical values or their problems."""
 
 import re
 from collections import Counter, defaultdict
@@ -21,9 +21,9 @@ _VALUES_MAX = 1_000  # of one cause
 
 
 class Cause(PrintedModel):
-    """Why messages are rejected. field: without the numbers of entries. values: some that it has.
+    """One reason why replayed messages are rejected. field: without entry numbers. values: examples.
 
-    messages: how many. place, reference: of the first one.
+    messages: their count. place, reference: from the first message.
     """
 
     field: str
@@ -37,7 +37,7 @@ class Cause(PrintedModel):
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """One message: what it says, by canonical places, or the problems for which it is rejected.
+    """One parsed message: its values by canonical path (`said`), or the problems that reject it.
 
     noted: it is a copy for information, and is answered as such.
     """
@@ -50,7 +50,7 @@ class Reading:
 
 
 class Reader:
-    """Reads one client's past messages. silent: files that say nothing for the ledger, or not yet."""
+    """A parser of one client's past messages. silent: count of files that gave no submission so far."""
 
     def __init__(self, client: Client, network: Network) -> None:
         self._trial = TrialReading(client, network, master_data=True)
@@ -58,11 +58,11 @@ class Reader:
 
     @property
     def incomplete(self) -> int:
-        """How many messages are parts whose other parts are missing."""
+        """The number of message fragments whose other fragments are missing."""
         return self._trial.incomplete
 
     def read(self, message: PastMessage) -> list[Reading]:
-        """What one file or line of a log says."""
+        """Parse one file or log line into its messages."""
         found = list(self._readings(message))
         self.silent += not found
         return found
@@ -102,7 +102,7 @@ def _add_leaves(found: dict[str, str], place: str, value: Any) -> None:
 
 
 class Causes:
-    """Counts why messages are rejected."""
+    """A counter of the reasons why messages are rejected."""
 
     def __init__(self) -> None:
         self._first: dict[tuple[str, str], Cause] = {}
@@ -129,7 +129,7 @@ class Causes:
 
     @property
     def found(self) -> tuple[Cause, ...]:
-        """The most frequent first."""
+        """The rejection reasons, most frequent first."""
         return tuple(
             self._first[key].model_copy(update={"messages": count, "values": tuple(self._values[key])})
             for key, count in self._messages.most_common()
@@ -137,12 +137,12 @@ class Causes:
 
 
 def unnumbered(place: str) -> str:
-    """The place in any entry of a list: "78/154" for "78[2]/154"."""
+    """Remove the entry numbers from a field path: "78[2]/154" becomes "78/154"."""
     return re.sub(r"\[\d+\]", "", place)
 
 
 def by_reference(readings: Iterable[Reading]) -> dict[tuple[str, int], Reading]:
-    """The readings of one file, each by its reference and a number: several may have the same."""
+    """Index one file's parsed messages by reference and occurrence, since references may repeat."""
     found: dict[tuple[str, int], Reading] = {}
     seen = Counter[str]()
     for reading in readings:

@@ -1,6 +1,6 @@
-"""What another system has answered, kept beside the node's store for as long as the shadow runs.
+"""Store the old system's answers in a SQLite file beside the shadow node's store.
 
-The node alone writes it; reports read it beside the node.
+Only the node writes the file; reports read it while the node runs.
 """
 
 import sqlite3
@@ -40,19 +40,19 @@ CREATE INDEX IF NOT EXISTS answered_at ON answered (client, at);
 
 
 class RecordError(YakujoError):
-    """There is no record of another system's answers, or it cannot be read."""
+    """The database of the old system's answers is missing or unreadable."""
 
 
 @dataclass(frozen=True, slots=True)
 class Taken:
-    """A file that has been taken as it was then. done: how many of its bytes need not be read again."""
+    """A copied file as it was when imported. done: the bytes that need not be read again."""
 
     identity: FileIdentity
     done: int
 
 
 class Record:
-    """The file, open for writing."""
+    """The database of the old system's answers and of imported files, open for writing."""
 
     def __init__(self, folder: Path) -> None:
         self._connection = connect(folder / RECORD_FILE, "rwc")
@@ -66,14 +66,14 @@ class Record:
         self._connection.close()
 
     def taken(self, client: str) -> dict[str, Taken]:
-        """The files of a client that have been taken."""
+        """Return a client's imported files by path."""
         rows = self._connection.execute(
             "SELECT path, inode, size, changed, done FROM taken WHERE client = ?", (client,)
         )
         return {path: Taken(FileIdentity(*identity), done) for path, *identity, done in rows}
 
     def keep(self, client: str, taken: Mapping[str, Taken], answers: Iterable[tuple[str, bytes]]) -> None:
-        """Note files by their paths, with the answers in them by name: none is kept twice."""
+        """Record imported files by path, and the answers in them by name; duplicates are ignored."""
         now = time.time_ns() // 1000
         files = (
             (client, path, one.identity.inode, one.identity.size, one.identity.changed_ns, one.done)
@@ -90,7 +90,7 @@ class Record:
 
 
 def answered(folder: Path, client: str, since: int, until: int) -> Iterator[tuple[int, bytes]]:
-    """What the other system answered a client in a time, in order; each with its own, in microseconds.
+    """Yield the old system's answers to a client in a period, in order, as (microseconds, bytes).
 
     Raises RecordError.
     """

@@ -1,7 +1,7 @@
-"""`yakujo replay`: past messages through a client's mappings, and what a candidate would change.
+"""`yakujo replay`: run past messages through a client's mappings, and compare a candidate mapping.
 
-Decoding, mapping and master data are those of the node. What only the ledger knows is taken as given: that a
-message which is answered or cancelled is there, and whose it was.
+Decoding, mapping and master data are the node's. Facts that only the ledger knows are assumed: that an
+answered or cancelled message exists, and who sent it.
 """
 
 from collections.abc import Iterable, Mapping
@@ -19,10 +19,10 @@ from node.shadow.readings import Cause, Causes, Reader, Reading, by_reference, u
 
 
 class Tally(PrintedModel):
-    """What became of all messages with one mapping.
+    """Counts of replayed messages by result, for one mapping.
 
-    read: go on the ledger. noted: are copies for information. silent: files and messages that say nothing for
-    the ledger. incomplete: parts of messages whose other parts are missing.
+    read: would go on the ledger. noted: copies for information. silent: files and messages that give no
+    submission. incomplete: fragments whose other fragments are missing.
     """
 
     read: int = 0
@@ -34,9 +34,9 @@ class Tally(PrintedModel):
 
 
 class Change(PrintedModel):
-    """A field that the candidate reads otherwise. before, after: of the first message; empty for no value.
+    """A field that the candidate mapping reads differently. messages: the number affected.
 
-    messages: how many. place, reference: of the first one.
+    before, after (empty for no value), place and reference come from the first message.
     """
 
     field: str
@@ -48,9 +48,9 @@ class Change(PrintedModel):
 
 
 class Compared(PrintedModel):
-    """What the candidate changes. accepted: messages that are rejected today. refused: the other way round.
+    """The effect of a candidate mapping. accepted, refused: messages newly accepted, newly rejected.
 
-    same: messages that both read alike. changed: messages that both read, and not alike.
+    same, changed: messages that both mappings accept, with equal or different values.
     """
 
     mapping: str
@@ -63,7 +63,7 @@ class Compared(PrintedModel):
 
 
 class Replayed(PrintedModel):
-    """All past messages of a client. files: in which they stand."""
+    """The result of replaying a client's past messages. files: the number of files read."""
 
     client: str
     files: int
@@ -72,7 +72,7 @@ class Replayed(PrintedModel):
 
     @property
     def is_refused(self) -> bool:
-        """Whether messages are rejected; with a candidate, by that."""
+        """Whether any message is rejected; by the candidate mapping if there is one."""
         result = self.candidate.result if self.candidate is not None else self.result
         return bool(result.refused)
 
@@ -80,7 +80,7 @@ class Replayed(PrintedModel):
 def replay(
     folder: Path, node: NodeSettings, name: str, candidate: Path | None = None, sender: str = ""
 ) -> Replayed:
-    """Read what a client has sent in the past. candidate: a mapping, a folder of them, or a client's file.
+    """Replay a client's past messages. candidate: a mapping, a folder of mappings, or a client's file.
 
     Raises SettingsError, MappingError, PastMessagesError.
     """
@@ -105,7 +105,7 @@ def replay(
 
 
 def with_candidate(client: ClientSettings, path: Path) -> ClientSettings:
-    """The client with other mappings. Raises SettingsError, MappingError."""
+    """Return the client's settings with the candidate mappings. Raises SettingsError, MappingError."""
     if path.is_dir():
         return client.model_copy(update={"mappings": str(path.absolute())})
     if "institution" in tables_in(path, SettingsError):
@@ -120,14 +120,13 @@ def with_candidate(client: ClientSettings, path: Path) -> ClientSettings:
 
 
 class _Counted:
-    """What became of messages so far."""
+    """Running counts of replayed messages."""
 
     def __init__(self) -> None:
         self._read = self._refused = self._noted = 0
         self._causes = Causes()
 
     def add(self, reading: Reading) -> None:
-        """One message more."""
         if reading.noted:
             self._noted += 1
         elif reading.problems:
@@ -137,7 +136,7 @@ class _Counted:
             self._read += 1
 
     def told(self, reader: Reader) -> Tally:
-        """The numbers, with those that only the reader knows."""
+        """Return the counts, including those that the parser keeps."""
         return Tally(
             read=self._read,
             refused=self._refused,
@@ -156,7 +155,7 @@ def _counted(reader: Reader, tally: _Counted, message: PastMessage) -> list[Read
 
 
 class _Changes:
-    """What two mappings make of the same messages."""
+    """A collector of the differences between two mappings' results."""
 
     def __init__(self) -> None:
         self._accepted = self._refused = self._same = self._changed = 0
@@ -192,7 +191,7 @@ class _Changes:
         self._changes[field] = known.model_copy(update={"messages": known.messages + 1})
 
     def told(self, mapping: str, result: Tally) -> Compared:
-        """All of it, the most frequent change first."""
+        """Return the comparison, most frequent change first."""
         return Compared(
             mapping=mapping,
             result=result,

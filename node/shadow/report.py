@@ -1,8 +1,8 @@
-"""`yakujo shadow report`: where a shadow's answers differ from those of the system that it is to replace.
+"""`yakujo shadow report`: compare a shadow node's answers with those of the system it will replace.
 
-A client hears several answers to one message. The last one of either system must be among those of the other:
-what was told in between depends on when the copies came. The days are compared one after the other, so that
-weeks take no more memory than a day.
+A client gets several answers to one message. Each system's last answer must be among the other's; the
+intermediate ones depend on when the copies arrived. Days are compared in turn, so weeks take no more memory
+than one day.
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator
@@ -26,7 +26,7 @@ WAITING_DAYS = 7  # for how long an answer waits for that of the other system
 _DAY = 86_400_000_000  # in microseconds
 
 Told = tuple[int, System, bytes]
-"""When, by whom, and what."""
+"""An answer's time, system and bytes."""
 
 
 def shadow_report(
@@ -37,10 +37,10 @@ def shadow_report(
     without: Collection[str] = (),
     note: Callable[[Row], None] = lambda _: None,
 ) -> ShadowReport:
-    """Compare what clients were told from `since` until before `until`.
+    """Compare what both systems sent to clients from `since` until before `until`.
 
-    names: of clients; none for all. without: fields that do not matter. note: gets each difference by itself.
-    Raises SettingsError, RecordError.
+    names: clients; empty for all. without: fields to ignore. note: called for each difference. Raises
+    SettingsError, RecordError.
     """
     if not view.network.shadow:
         raise SettingsError("this node is no shadow: make one with `yakujo shadow init`")
@@ -53,7 +53,7 @@ def shadow_report(
 
 
 def _clients(view: View, names: Collection[str]) -> Iterator[Client]:
-    """Those that have a format of their own: no other system speaks the canonical layout."""
+    """Yield the clients with a native format; no other system uses the canonical layout."""
     settings = view.settings
     if unknown := set(names) - {client.name for client in settings.clients}:
         raise SettingsError(f"{', '.join(sorted(unknown))} is no client of this shadow")
@@ -73,7 +73,7 @@ def _new(view: View, client: str, since: int, until: int) -> Iterator[Told]:
 
 @dataclass(slots=True)
 class _Waiting:
-    """What one system has told about one thing. day: of the first word."""
+    """One system's messages on one subject, not yet paired. day: that of the first."""
 
     day: int
     said: list[list[Fields]] = field(default_factory=list)
@@ -97,7 +97,7 @@ def _compare(told: ToldMessages, every: Iterable[Told], findings: Findings) -> N
 
 
 def _pairs(new: Collection[About], old: Collection[About]) -> Iterator[tuple[About, About]]:
-    """What is about the same: of one native type, or else two answers of different types to one message."""
+    """Pair subjects of the same native type, or else answers of different types to one message."""
     others = {(one.kind, one.reference, one.fund): one for one in old if one not in new}
     for about in new:
         other = about if about in old else others.pop((about.kind, about.reference, about.fund), None)
@@ -108,7 +108,7 @@ def _pairs(new: Collection[About], old: Collection[About]) -> Iterator[tuple[Abo
 def _give_up(
     told: ToldMessages, waiting: dict[System, dict[About, _Waiting]], before: int | None, findings: Findings
 ) -> None:
-    """Count what the other system has not told. before: of earlier days alone."""
+    """Count the messages that the other system never sent. before: only those of earlier days."""
     for system, left in waiting.items():
         for about in [about for about, one in left.items() if before is None or one.day < before]:
             findings.alone(told, system, about, left.pop(about).said)

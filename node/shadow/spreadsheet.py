@@ -1,4 +1,4 @@
-"""Differences as a file for a spreadsheet, which shows each text as it is: 0001, =1+2, -5."""
+"""Export differences as CSV in which a spreadsheet shows each text literally: 0001, =1+2, -5."""
 
 from collections.abc import Iterable
 from dataclasses import asdict, fields
@@ -15,5 +15,5 @@ _LAYOUT = DelimitedLayout(
 
 
 def write_sheet(path: Path, rows: Iterable[Row]) -> None:
-    """Write a line for each difference. Raises OSError."""
+    """Write a CSV file with one row for each difference. Raises OSError."""
     path.write_bytes(Delimited(_LAYOUT).encode([Decoded(_LAYOUT.name, asdict(row)) for row in rows]))

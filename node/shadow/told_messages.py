@@ -1,4 +1,4 @@
-"""What a client is told, read back from the bytes: answers and copies, by whatever system."""
+"""Decode the answers and copies that either system sent to a client."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -17,7 +17,7 @@ _UNKNOWN = Problem(
 
 @dataclass(frozen=True, slots=True)
 class About:
-    """What tells a client's messages apart. kind: an answer, or the native type of a copy.
+    """The key that pairs the two systems' messages. kind: "answer", or the native type of a copy.
 
     fund: empty for the whole trade. message: the native type.
     """
@@ -29,7 +29,7 @@ class About:
 
 
 class Unreadable(Exception):  # noqa: N818 - it is no fault of ours
-    """Bytes in none of the client's layouts. problem: what is wrong with them by the likeliest one."""
+    """The bytes fit none of the client's layouts. problem: what the likeliest layout found wrong."""
 
     def __init__(self, problem: Problem) -> None:
         super().__init__(problem.text)
@@ -37,7 +37,7 @@ class Unreadable(Exception):  # noqa: N818 - it is no fault of ours
 
 
 class ToldMessages:
-    """Reads what one client is told, by the mappings that write it for the client."""
+    """A decoder of the messages sent to one client, based on the mappings that write them."""
 
     def __init__(self, client: Client) -> None:
         self.client = client.name
@@ -53,7 +53,7 @@ class ToldMessages:
         ]
 
     def read(self, raw: bytes) -> dict[About, list[Fields]]:
-        """The native messages in `raw` by what they are about. Raises Unreadable."""
+        """Decode `raw` and group its native messages by subject. Raises Unreadable."""
         found: dict[About, list[Fields]] = {}
         for one in self._decoded(raw):
             known = self.fields[one.message]

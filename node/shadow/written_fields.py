@@ -1,7 +1,7 @@
-"""What a client's mappings write, turned round: which native field says what, and how its text is meant.
+"""Index a client's outbound mappings by native field, to interpret the text in each field.
 
-Two texts mean the same where the mapping reads them alike: 1,000 and 1000, 2026/11/20 and 20261120, two words
-for one code. Nothing is known of a field that no mapping writes.
+Two texts are equal if the mapping reads them alike: 1,000 and 1000, 2026/11/20 and 20261120, two words for
+one code. Nothing is known about a field that no mapping writes.
 """
 
 from collections.abc import Iterator, Sequence
@@ -14,7 +14,7 @@ from adapters.mapping.paths import Path, first, parse_path
 from adapters.mapping.rules import HERE, FieldRule, Level, MappingFile
 
 Names = tuple[str, ...]
-"""The names that lead to a native field, without what chooses among entries."""
+"""The path of names to a native field, without entry selectors."""
 
 # Each system has its own ids, times and words for the same thing.
 _OWN = frozenset(("id", "outcome", "trade", "text", "text_ja", "summary", "summary_ja", "working"))
@@ -32,24 +32,24 @@ _FIGURES = {
 
 @dataclass
 class Written:
-    """A native field. places: what it says, by canonical names. rules: that write it; none for constants."""
+    """A native field that mappings write. places: its canonical paths. rules: empty for a constant."""
 
     places: list[str] = field(default_factory=list)
     rules: list[FieldRule] = field(default_factory=list)
 
     @property
     def is_own(self) -> bool:
-        """Whether it is a system's own business what stands there."""
+        """Whether each system has its own value here, such as an id or free text."""
         return self.is_words or (bool(self.places) and all(_is_own(place) for place in self.places))
 
     @property
     def is_words(self) -> bool:
-        """Whether it explains the rest to a person."""
+        """Whether the field holds a free-text explanation."""
         return any(_last(place) in _WORDS for place in self.places)
 
     @property
     def is_status(self) -> bool:
-        """Whether it says how things stand."""
+        """Whether the field holds a status."""
         return any(_last(place) == "status" for place in self.places)
 
     @cached_property
@@ -62,11 +62,11 @@ class Written:
         return found
 
     def shown(self, text: str) -> str:
-        """A text for a person, a code with its meaning."""
+        """Format a value for display, adding the meaning of a code."""
         return f"{text} ({self._codes[text]})" if self._codes.get(text, text) != text else text
 
     def meaning(self, text: str) -> object:
-        """What a text stands for; the text itself where no mapping can tell."""
+        """Return the code, date or number that a text stands for; the text itself if unknown."""
         if text in self._codes:
             return self._codes[text]
         for rule in self.rules:
@@ -83,7 +83,7 @@ class Written:
 
 
 class WrittenFields:
-    """The fields of one native message, by the mappings that write it."""
+    """An index of one native message's fields, built from the mappings that write it."""
 
     def __init__(self, mappings: Sequence[MappingFile]) -> None:
         self._fields: dict[Names, Written] = {}
@@ -99,24 +99,24 @@ class WrittenFields:
         self._funds = [path for m in mappings for path in _paths_to(m, _FUNDS)]
 
     def at(self, names: Names) -> Written | None:
-        """A field, or the part that it stands in where that is written as one; None if none writes it."""
+        """Return the field at a path, or an enclosing part written as a whole; None if unmapped."""
         parts = (names[:count] for count in range(len(names), 0, -1))
         return next((self._fields[part] for part in parts if part in self._fields), None)
 
     def reference(self, decoded: Decoded) -> str:
-        """The client's reference of what a message answers, or the other side's of what it copies.
+        """Return the reference of the message that is answered or copied.
 
-        Where it has none, what it repeats of the client's message.
+        If there is none, return the values echoed from the client's message.
         """
         texts = (first(decoded.fields, path) for path in self._echoes)
         return _first_text(decoded, self._references) or " ".join(text for text in texts if text)
 
     def fund(self, decoded: Decoded) -> str:
-        """The fund that a message is about alone; empty if it is about the whole trade."""
+        """Return the fund that a message concerns; empty if it concerns the whole trade."""
         return _first_text(decoded, self._funds)
 
     def status(self, fields: Fields) -> str:
-        """How a message says that things stand; empty where it has no word for that."""
+        """Return a message's status; empty if it has no status field."""
         for names, written in self._fields.items():
             found = fields.get(names[0]) if len(names) == 1 and written.is_status else None
             if isinstance(found, str) and found:
@@ -167,7 +167,7 @@ def _is_own(place: str) -> bool:
 
 
 def _paths_to(mapping: MappingFile, wanted: Sequence[str]) -> Iterator[Path]:
-    """Where a mapping writes one of these canonical places; the first of `wanted` first."""
+    """Yield the native paths to which a mapping writes these canonical places, in `wanted` order."""
     for place in wanted:
         for rule in mapping.field:
             if rule.writes and place in rule.to and not rule.at[0].startswith(HERE):

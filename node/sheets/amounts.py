@@ -1,4 +1,4 @@
-"""Columns of figures without a name that says what they are, by how they add up to the net amount."""
+"""Identify unlabelled numeric columns by how they add up to the net amount."""
 
 from collections.abc import Mapping, Sequence
 from decimal import Decimal
@@ -15,7 +15,7 @@ _TAX_MAX: Final = Decimal("0.2")  # of the commission
 
 
 def by_net(free: Sequence[Column], found: Mapping[str, Column]) -> dict[str, Column]:
-    """Quantity, price, commission, tax and net amount among free columns; nothing unless they are certain."""
+    """Find the quantity, price, commission, tax and net among unassigned columns; empty if uncertain."""
     known = {to: column for to, column in found.items() if to in _ORDER}
     open_ones = [to for to in _ORDER if to not in known]
     figures = [one for one in free if any(one.values) and all(is_number(v) for v in one.values if v)]
@@ -36,7 +36,7 @@ def _adds_up(quantity: Decimal, price: Decimal, commission: Decimal, tax: Decima
 
 
 def _tells_price(rows: Sequence[tuple[Decimal, ...]]) -> bool:
-    """Whether quantity and price cannot be each other: one has decimals, or is alike in all rows."""
+    """Return whether the price is distinguishable from the quantity: it has decimals, or varies less."""
     quantities, prices = ([row[place] for row in rows] for place in (0, 1))
     is_whole = all(one == one.to_integral_value() for one in quantities)
     has_decimals = any(one != one.to_integral_value() for one in prices)

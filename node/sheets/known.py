@@ -44,7 +44,7 @@ class NameCheck(StrEnum):
 
 
 class KnownNames:
-    """The master data that one institution can use, as it is now."""
+    """Resolves the names in an institution's uploads to its counterparties, securities and funds."""
 
     def __init__(self, network: Network, institution: str) -> None:
         self.own = network.by_lei[institution]
@@ -85,7 +85,7 @@ class KnownNames:
 
     @property
     def other(self) -> Role:
-        """The role of its counterparties."""
+        """The role of the institution's counterparties."""
         return Role.INVESTOR if self.own.role is Role.BROKER else Role.BROKER
 
     def party(self, text: str) -> str:
@@ -166,7 +166,7 @@ def _codes(one: Institution) -> tuple[str, ...]:
 
 
 def _only(found: Iterable[str]) -> str:
-    """The only one there is."""
+    """Return the single distinct value; empty if there are none or several."""
     names = set(found)
     return names.pop() if len(names) == 1 else ""
 

@@ -1,10 +1,7 @@
-"""Lists that a second person has to approve: proposed as they would arrive, and approved as a whole.
+"""Uploads that need a second user's approval, which covers the whole file.
 
-    proposal_text(raw)                        what the proposal keeps of a list
-    waiting_lists(view, lei, today)           all that nobody has answered yet, the oldest first
-    proposed_list(view, lei, proposal)        one by its id, and what it would say now
-
-A proposal is a deed (node.casework.deed), so that colleagues at all SPs of the institution can approve it.
+A proposal is recorded on the ledger (node.casework.deed), so that colleagues at all SPs of the institution
+can approve it.
 """
 
 import base64
@@ -23,9 +20,9 @@ from node.sheets.limits import BYTES_MAX
 from node.sheets.preview import Preview, Upload, preview_upload
 
 LIST: Final = "list"
-"""What kind of act it is to send one."""
+"""The kind of action that is recorded for sending an upload."""
 OF_MANY: Final = "-"
-"""Stands for the trade where an act is about a whole list."""
+"""The placeholder for the trade id in an action on a whole upload."""
 
 
 class ProposedList(NamedTuple):
@@ -36,17 +33,17 @@ class ProposedList(NamedTuple):
 
     @property
     def is_current(self) -> bool:
-        """Whether it would still send what its author has seen."""
+        """Whether the upload would still send what its proposer saw."""
         return self.preview.can_be_sent and self.preview.effect == self.deed.offer
 
 
 def proposal_text(raw: bytes) -> str:
-    """A list as text."""
+    """Compress an upload and encode it in base64, for storage in a proposal."""
     return base64.b64encode(zlib.compress(raw, 9)).decode()
 
 
 def waiting_lists(view: View, institution: str, today: date) -> Iterator[Deed]:
-    """The proposals that can still be answered."""
+    """Yield an institution's recent upload proposals that have no answer yet, oldest first."""
     first = today - timedelta(days=DAYS_BACK)
     known = [one.deed for one in deeds(view.connection, institution, trade=OF_MANY, first=first)]
     answered = {deed.id for deed in known}
@@ -56,7 +53,7 @@ def waiting_lists(view: View, institution: str, today: date) -> Iterator[Deed]:
 
 
 def proposed_list(view: View, institution: str, proposal: str) -> ProposedList | None:
-    """One of them, answered or not."""
+    """Find an upload proposal by id, answered or not, and preview what it would send now."""
     known = (one.deed for one in deeds(view.connection, institution, trade=OF_MANY))
     deed = next((one for one in known if one.id == proposal and one.did is Did.PROPOSED), None)
     head, file = opened(proposal_bytes(deed.messages)) if deed is not None else (None, b"")
@@ -67,7 +64,7 @@ def proposed_list(view: View, institution: str, proposal: str) -> ProposedList |
 
 
 def proposal_bytes(text: str) -> bytes:
-    """A list from its text; nothing where another SP has written something else."""
+    """Decode the upload stored in a proposal; empty if another SP wrote invalid data."""
     try:
         return zlib.decompressobj().decompress(base64.b64decode(text), 2 * BYTES_MAX)
     except (binascii.Error, zlib.error):

@@ -1,4 +1,4 @@
-"""Turns an upload into the arrival that the node stores, once."""
+"""Turn an upload into an inbound message, with an origin that makes the node store it only once."""
 
 import hashlib
 from typing import Final
@@ -17,23 +17,23 @@ _SENT: Final = "SELECT state FROM raw WHERE client = ? AND origin >= ? AND origi
 
 
 def has_arrived(view: View, institution: str, proposal: str) -> bool:
-    """Whether a list that somebody has approved is there."""
+    """Return whether the node has stored the upload of an approved proposal."""
     return bool(each(view.connection, _APPROVED, staff_name(institution), f"%:{_number(proposal)}:%"))
 
 
 def _number(proposal: str) -> int:
-    """By which an approved list is known: others are counted from nought."""
+    """Derive an approved upload's number from its proposal. Other uploads count from zero."""
     return int(hashlib.sha256(proposal.encode()).hexdigest()[:12], 16)
 
 
 def approved_arrival(proposal: str, institution: str, person: str, layout: str, raw: bytes) -> Arrival:
-    """A list that somebody has approved as it arrives, once. proposal: its id."""
+    """Build the inbound message for an approved upload, the same each time. proposal: its id."""
     begin = f"list:{layout}:{hashlib.sha256(raw).hexdigest()}"
     return _arrival(institution, begin, _number(proposal), person, raw)
 
 
 def arrival_of(view: View, institution: str, person: str, layout: str, raw: bytes) -> Arrival | None:
-    """A list as it arrives; None while the same is being read."""
+    """Build the inbound message for an upload; None while an identical one is still unprocessed."""
     begin = f"list:{layout}:{hashlib.sha256(raw).hexdigest()}"
     rows = each(view.connection, _SENT, staff_name(institution), f"{begin}:", f"{begin};")
     states = [state for (state,) in rows]

@@ -1,4 +1,4 @@
-"""Lines that people type or paste into the page, as the list that they would have saved."""
+"""Convert rows that a user types or pastes into the page into a CSV upload."""
 
 import csv
 from io import StringIO
@@ -11,9 +11,9 @@ NAME: Final = "typed.csv"
 
 
 def typed_list(text: str) -> Upload | None:
-    """Lines with tabs between the cells, as a spreadsheet copies them, or with commas; None for no line.
+    """Convert tab- or comma-separated text into an upload; None if it has fewer than two rows.
 
-    Text that is too large to be a table is kept as it is: the preview says what is wrong with it.
+    Text that is too large for a table is kept unchanged, and the preview reports the problem.
     """
     lines = text.replace("\r\n", "\n")
     delimiter = "\t" if "\t" in lines else ","

@@ -1,8 +1,8 @@
-"""Statistics of confirmation, counted from the ledger alone.
+"""Trade confirmation statistics, computed from the ledger alone.
 
-report          what is counted
-compiling       a report, put together by day, relationship, fund and cause
-counting        goes through all results once; the other files say how each is counted
-tables          a report as sheets
-replay_check    a report, checked by counting again what an audit gives
+report            the models of the report
+report_builder    builds a report by day, relationship, fund and cause
+outcome_counter   reads all outcomes once; the other modules define how each is counted
+tables            exports a report as CSV
+replay_check      verifies a report by recounting from an audit's replay
 """

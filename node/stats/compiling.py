@@ -1,7 +1,4 @@
-"""The report on figures: what was counted, put together by day, relationship, fund, field, cause and rule.
-
-report(connection, network, Asked(by=time(16), position=None, institution=None)) -> FiguresReport
-"""
+"""Build the statistics report, by day, relationship, fund, field, cause and rule."""
 
 import datetime
 import sqlite3
@@ -39,9 +36,9 @@ Pair = tuple[str, str]
 
 @dataclass(frozen=True, slots=True)
 class Asked:
-    """What is asked for. by: until when a match is on time. position: up to which; None for all there is.
+    """The parameters of a statistics report. by: the cut-off time for an on-time match.
 
-    institution: whose relationships alone; None for all.
+    position: the last ledger entry to count; None for all. institution: only its relationships; None for all.
     """
 
     by: datetime.time = BY
@@ -50,7 +47,7 @@ class Asked:
 
 
 def report(connection: sqlite3.Connection, network: Network, asked: Asked) -> FiguresReport:
-    """Count, and put it together. Raises FiguresError."""
+    """Count a store's outcomes and build the statistics report. Raises FiguresError."""
     try:
         position = _position(connection, asked)
         then = stored_register(connection, network).at(max(position, 0))
@@ -87,7 +84,7 @@ def report(connection: sqlite3.Connection, network: Network, asked: Asked) -> Fi
 
 
 def assert_served(connection: sqlite3.Connection, network: Network, sp: str, institution: str) -> None:
-    """Raises FiguresError where this node's SP does not act for an institution."""
+    """Raise FiguresError unless this node's SP acts for the institution."""
     if institution not in stored_register(connection, network).served_by(sp):
         raise FiguresError(
             f"{sp} does not act for {institution}: ask a service provider that does for these statistics"

@@ -1,10 +1,8 @@
-"""Counting: a store's outcomes, once through, up to a position.
+"""Count a store's outcomes in one pass, up to a ledger position.
 
-    count(connection, network, position, by) -> Counted
-
-First the receipts and rejections in their order, which say who spoke when, then the results trade by trade.
-All times are ledger time. What counts is what the contract has said, and how far both sides' nodes have
-attested it: anybody who can read the same comes to the same figures.
+Receipts and rejections are read first, in order, for who sent what when; then results, trade by trade. All
+times are ledger time. Only matching outcomes and their attestations count, so anyone who can read the same
+entries gets the same statistics.
 """
 
 import datetime
@@ -32,15 +30,14 @@ _MAY_BE_ALONE = (TradeStatus.UNMATCHED, TradeStatus.CANCELLED)
 
 
 class FiguresError(YakujoError):
-    """It cannot be counted; the text says why, and what to do."""
+    """Raised when statistics cannot be computed; the text says why, and what to do."""
 
 
 def count(connection: sqlite3.Connection, network: Network, position: int, by: datetime.time) -> Counted:
-    """Count all up to and with the entry at `position`. by: until when a match is on time, on the trade date.
+    """Count all outcomes up to and including `position`. network: as of that position.
 
-    network: as it is there.
-    Raises FiguresError where an outcome cannot be read. The connection needs write no more than temporary
-    tables.
+    by: the cut-off on the trade date for an on-time match. Only temporary tables are written. Raises
+    FiguresError if an outcome cannot be read.
     """
     counted = Counted()
     with Halves(connection) as halves:
@@ -57,7 +54,7 @@ def _order(group: Group) -> tuple[str, str, str]:
 
 
 class _Answers:
-    """What each message was answered: who spoke when, what was replaced, taken back, refused."""
+    """Counter of receipts and rejections: who sent when, replacements and cancellations."""
 
     def __init__(self, halves: Halves, counted: Counted) -> None:
         self._halves = halves
@@ -102,7 +99,7 @@ class _Answers:
 
 
 class _Results:
-    """What was told of each trade, one trade after the other."""
+    """Counter of results, one trade at a time."""
 
     def __init__(self, halves: Halves, counted: Counted, finality: Finality, on_time: OnTime) -> None:
         self._halves = halves
@@ -161,7 +158,7 @@ class _Results:
 
 
 class _Partners:
-    """The other halves of one trade, by the messages that its results rest on. last: that of the last one."""
+    """Tracker of a trade's other half, from its results' messages. last: the latest one."""
 
     def __init__(self, halves: Halves, trade: str, role: Role | None) -> None:
         self._halves = halves

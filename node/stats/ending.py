@@ -1,4 +1,4 @@
-"""How every trade stands at the end of what is counted, and when it came there, by ledger time."""
+"""Count each trade's final state, and the ledger time that it took to match."""
 
 import datetime
 import sqlite3
@@ -18,18 +18,18 @@ from node.stats.trade import OPEN
 
 
 class Times(NamedTuple):
-    """Ledger time by position. firsts: the first position of each block; times: in microseconds."""
+    """The ledger time of all entries. firsts: each block's first position. times: in microseconds."""
 
     firsts: "array[int]"
     times: "array[int]"
 
     def at(self, position: int) -> int:
-        """Of the entry at a position."""
+        """Return the ledger time of the entry at a position, in microseconds."""
         return self.times[bisect_right(self.firsts, position) - 1]
 
 
 def times_of(connection: sqlite3.Connection) -> Times:
-    """The ledger time of all entries: two numbers per block."""
+    """Load the first position and ledger time of every block."""
     found = Times(array("q"), array("q"))
     query = "SELECT first, time FROM archive WHERE fault IS NULL AND entries > 0 ORDER BY first"
     with closing(connection.execute(query)) as rows:
@@ -40,7 +40,7 @@ def times_of(connection: sqlite3.Connection) -> Times:
 
 
 class OnTime:
-    """Until when a match is on time: by a time of its trade date, as the clock of its market shows it."""
+    """Cache of on-time cut-offs: a time of day on the trade date, in each market's time zone."""
 
     def __init__(self, network: Network, by: datetime.time) -> None:
         self._network = network
@@ -48,7 +48,7 @@ class OnTime:
         self._known: dict[tuple[datetime.date, str | None], int] = {}
 
     def until(self, day: datetime.date, isin: str | None) -> int:
-        """The moment for a security that is traded on a day, in microseconds."""
+        """Return the cut-off for a security traded on a day, in microseconds since 1970."""
         key = (day, isin if self._network.markets else None)
         if key not in self._known:
             moment = clock_of(self._network, isin, day).moment(day, self._by)
@@ -57,7 +57,7 @@ class OnTime:
 
 
 class Ending:
-    """Counts what the temporary tables have in the end."""
+    """The last step of counting, which adds the temporary tables' contents to the tallies."""
 
     def __init__(self, halves: Halves, counted: Counted, times: Times) -> None:
         self._halves = halves
@@ -65,7 +65,7 @@ class Ending:
         self._times = times
 
     def take_all(self) -> None:
-        """Count them."""
+        """Tally the final trade states, remaining mismatches, unmatched funds and amendments."""
         for standing in self._halves.standings():
             self._stands(standing, self._counted.tally(standing.group))
         for number, fund, name, is_open in self._halves.partings():

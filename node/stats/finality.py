@@ -1,10 +1,7 @@
-"""How far what was decided holds, as the ledger stands after an entry: by what was attested up to there.
+"""Determine the finality of matching decisions from the attestations up to a ledger position.
 
-    finality_at(connection, position) -> Finality
-
-A decision is final once the nodes of both sides have attested it alike, disputed as soon as one has come to
-another. Until then it is open, whether or not a node has told it as provisional: that is its own affair, and
-no part of the ledger.
+A decision is final once both sides' nodes have attested it, and disputed once any attests a different one.
+Until then it is open, even if a node has released it as provisional, since that is not on the ledger.
 """
 
 import sqlite3
@@ -23,7 +20,7 @@ _ATTESTED = (
 
 
 class Certainty(StrEnum):
-    """How far a decision holds."""
+    """The attestation state of a matching decision."""
 
     FINAL = "final"
     OPEN = "open"
@@ -32,20 +29,20 @@ class Certainty(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Finality:
-    """Positions of decisions that are not final. open: nobody contradicts; disputed: somebody does."""
+    """The positions of non-final decisions. open: attestations are missing. disputed: they conflict."""
 
     open: frozenset[int]
     disputed: frozenset[int]
 
     def of(self, position: int) -> Certainty:
-        """Of the decision at a position."""
+        """Return the attestation state of the decision at a position."""
         if position in self.disputed:
             return Certainty.DISPUTED
         return Certainty.OPEN if position in self.open else Certainty.FINAL
 
 
 def finality_at(connection: sqlite3.Connection, position: int) -> Finality:
-    """Of all that was decided up to and with the entry at a position."""
+    """Read which decisions were open or disputed as of a ledger position, inclusive."""
     waiting, disputed = set[int](), set[int]()
     with closing(connection.execute(_ATTESTED, {"position": position})) as rows:
         for at, group in groupby(rows, key=itemgetter(0)):

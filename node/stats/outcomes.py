@@ -1,4 +1,4 @@
-"""What figures need of outcomes, and nothing else of them: read many times faster than whole ones."""
+"""Partial models of matching outcomes, with only the fields that statistics need, for fast parsing."""
 
 import datetime
 from collections.abc import Iterator
@@ -17,7 +17,7 @@ class _Part(BaseModel):
 
 
 class Word(_Part):
-    """A message: whose, of what kind, how it is called."""
+    """The author, kind and reference of a message that an outcome is based on."""
 
     author: Role
     kind: Kind
@@ -25,21 +25,21 @@ class Word(_Part):
 
 
 class Unlike(_Part):
-    """A field in which the two sides are unlike."""
+    """A field in which the two sides differ. within: the difference is within tolerance."""
 
     field: str
     within: bool = False
 
 
 class Account(_Part):
-    """An account of a fund."""
+    """A fund's account code and its scheme."""
 
     code: str
     scheme: str
 
 
 class Block(_Part):
-    """The block of a trade."""
+    """The status, differences and source messages of a trade's block."""
 
     status: Status
     differences: tuple[Unlike, ...] = ()
@@ -47,7 +47,7 @@ class Block(_Part):
 
 
 class Fund(_Part):
-    """One fund of a trade."""
+    """The status, differences and source messages of one fund's allocation."""
 
     account: Account
     status: Status
@@ -56,20 +56,20 @@ class Fund(_Part):
 
 
 class Instrument(_Part):
-    """What was traded: its market follows from it."""
+    """The ISIN of a traded security, which determines its market."""
 
     isin: str | None = None
 
 
 class Terms(_Part):
-    """The day of a trade, and its security."""
+    """The trade date and security of a trade."""
 
     trade_date: datetime.date
     instrument: Instrument
 
 
 class Diagnosed(_Part):
-    """One cause of a diagnosis."""
+    """One diagnosed cause of a mismatch. parts_at: the calculation step at which the sides diverge."""
 
     field: str
     kind: str
@@ -77,17 +77,17 @@ class Diagnosed(_Part):
 
 
 class Diagnosis(_Part):
-    """Why two sides differ."""
+    """The diagnosed causes of a trade's mismatches."""
 
     causes: tuple[Diagnosed, ...]
 
 
 class Calculated(_Part):
-    """That a calculation is there."""
+    """A marker that a result includes a shared calculation; its content is not parsed."""
 
 
 class Told(ResultHeader):
-    """A result."""
+    """The fields of a matching result that statistics need."""
 
     broker: str
     investor: str
@@ -99,20 +99,20 @@ class Told(ResultHeader):
     diagnosis: Diagnosis | None = None
 
     def words(self) -> Iterator[Word]:
-        """The messages that it rests on."""
+        """Yield the source messages of the block and of all funds."""
         yield from self.block.sources
         for fund in self.funds:
             yield from fund.sources
 
 
 class Broken(_Part):
-    """A rule that was broken."""
+    """The validation rule that a rejected message broke."""
 
     rule: Rule
 
 
 class Answered(_Part):
-    """A receipt or a rejection. to: the sender's side, None where it has none."""
+    """The fields of a receipt or rejection that statistics need. to: the sender's side, if any."""
 
     contract: str
     kind: str
@@ -129,7 +129,7 @@ ANSWERED: TypeAdapter[Answered] = TypeAdapter(Answered)
 
 
 class Cause(NamedTuple):
-    """Why a trade differs. kind, parts_at: of a diagnosis; empty without one."""
+    """The key by which mismatch causes are counted. kind, parts_at: empty without a diagnosis."""
 
     field: str
     kind: str = ""
@@ -137,7 +137,7 @@ class Cause(NamedTuple):
 
 
 def cause_of(result: Told) -> tuple[Cause, ...]:
-    """Why a trade differs, each cause once: by its diagnosis, else the fields in which the sides part."""
+    """Return a result's distinct mismatch causes: from its diagnosis, or else its mismatched fields."""
     if result.diagnosis is not None:
         found = (Cause(one.field, one.kind, one.parts_at) for one in result.diagnosis.causes)
     else:

@@ -1,9 +1,7 @@
-"""Figures checked: counted of the store, and of what its archive gives when the contract is replayed.
+"""Verify statistics by counting both the store and a replay of its archive.
 
-    await verified(path, network, keys, asked) -> FiguresReport, with its verification
-
-The replay is that of `yakujo audit` (node.audit.audit), and so are its limits: what these keys do not open,
-or what was destroyed, cannot be replayed.
+The replay is that of `yakujo audit` (node.audit.audit) and has its limits: entries that the keys do not
+decrypt, or that were destroyed, cannot be replayed.
 """
 
 import sqlite3
@@ -27,7 +25,7 @@ DIFFERING_MAX = 100
 async def verified(
     path: Path, network: Network, keys: AuditKeys, asked: Asked, watcher: Watcher = lambda _, __: None
 ) -> FiguresReport:
-    """The figures that the ledger gives, and whether those of the store at `path` are the same.
+    """Build the report from a replay of the archive, noting whether the store at `path` gives the same.
 
     Raises FiguresError, SettingsError, StoreError.
     """
@@ -67,7 +65,7 @@ class _Check:
 
 
 def differences(stored: Any, replayed: Any, name: str = "") -> Iterator[str]:
-    """Where two reports, as data, are not the same, in words."""
+    """Describe each value that differs between the stored and the replayed report, given as JSON."""
     if stored == replayed:
         return
     if isinstance(stored, dict) and isinstance(replayed, dict):

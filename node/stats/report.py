@@ -1,6 +1,6 @@
-"""Figures about trade confirmation, as they are printed and kept: one model for people, programs and sheets.
+"""The models of the statistics report, shared by the text, JSON and CSV outputs.
 
-What each one counts stands in docs/operators/statistics.md. How they are counted: node.stats.counting.
+docs/operators/statistics.md defines each figure; node.stats.counting computes them.
 """
 
 import datetime
@@ -12,13 +12,13 @@ from node.base.printed import PrintedModel
 
 
 class Figure(PrintedModel):
-    """Base of all figures: plain data, equal at whoever counts the same."""
+    """Base class of the statistics models: plain data, equal on every node that counts the same."""
 
 
 class Span(Figure):
-    """How long something took, in seconds of ledger time; None where it never happened.
+    """A summary of durations, in seconds of ledger time; None if there were none.
 
-    median, p95: the smallest that half, or 95 of a hundred, do not exceed.
+    median, p95: the smallest duration that 50% or 95% do not exceed.
     """
 
     count: int = 0
@@ -27,15 +27,14 @@ class Span(Figure):
 
 
 class Figures(Figure):
-    """Of some trades. Each stands in one of the ten ways that come first, or is `unknown`: `trades` in all.
+    """Confirmation statistics for a set of trades. The ten counts after `trades`, plus `unknown`, sum to it.
 
-    unknown: this node cannot tell how they stand, because they rest on a destroyed day.
-    disputed: the sides' nodes came to unlike results. not_final: of the others, those of which both sides'
-    nodes have not attested the last result yet. change_waiting: of those agreed, how many wait for a word on
-    a change. funds, funds_matched: that the contract compares. on_time, late: of those agreed. on_time_share:
-    of all that were not taken back. to_match: from the second side's first message to match agreed.
-    mismatches: fields of a block or a fund. amended_before, amended_after: replacements, before and after
-    match; cancellations: messages. messages_refused: whole submissions.
+    unknown: trades that depend on a destroyed day. disputed: the sides' nodes reached different results.
+    not_final: other trades whose last result is not yet attested by both. change_waiting: agreed trades with
+    a pending change request. funds, funds_matched: compared funds. on_time, late: of the agreed trades.
+    on_time_share: of all trades not cancelled. to_match: from the second side's first message to match
+    agreed. mismatches: block or fund fields. amended_before_match, amended_after_match: replacements.
+    cancellations: messages. messages_refused: whole submissions rejected.
     """
 
     trades: int = 0
@@ -71,14 +70,14 @@ class Figures(Figure):
 
 
 class DayFigures(Figure):
-    """Of one trade date; None for messages that were refused and name none."""
+    """The statistics of one trade date; the date is None for rejected messages that name none."""
 
     trade_date: datetime.date | None
     figures: Figures
 
 
 class PairFigures(Figure):
-    """Of one relationship. broker, investor: LEIs."""
+    """The statistics of one broker-investor relationship. broker, investor: LEIs."""
 
     broker: str
     investor: str
@@ -86,9 +85,9 @@ class PairFigures(Figure):
 
 
 class FundFigures(Figure):
-    """Of one fund of an investor: in how many trades it was agreed, and how; in how many it is still open.
+    """The statistics of one investor's fund: its trades by how they were agreed, and those still open.
 
-    mismatches: fields in which the two sides' words on it parted.
+    mismatches: the number of its fields on which the two sides differed.
     """
 
     investor: str
@@ -102,10 +101,10 @@ class FundFigures(Figure):
 
 
 class FieldFigures(Figure):
-    """Mismatches of one field in one relationship. place: block or fund.
+    """The mismatches of one field in one relationship. place: block or fund.
 
-    ended_by_broker, ended_by_investor: by whose message the two came to agree; dissolved: the pair was parted
-    or taken back; open: they still part. These four add up to `mismatches`.
+    ended_by_broker, ended_by_investor: resolved by that side's message. dissolved: the trade was unpaired or
+    cancelled. open: unresolved. These four add up to `mismatches`.
     """
 
     broker: str
@@ -120,7 +119,7 @@ class FieldFigures(Figure):
 
 
 class CauseFigures(Figure):
-    """Trades of a relationship that differed for a cause. kind, parts_at: of a diagnosis, empty without."""
+    """The number of a relationship's trades with one mismatch cause. kind, parts_at: empty if undiagnosed."""
 
     broker: str
     investor: str
@@ -131,7 +130,7 @@ class CauseFigures(Figure):
 
 
 class RuleFigures(Figure):
-    """Messages that were refused for breaking a rule. author: whose; None where the sender was no side."""
+    """The number of messages rejected for breaking a rule. author: None if the sender was neither side."""
 
     broker: str
     investor: str
@@ -141,7 +140,7 @@ class RuleFigures(Figure):
 
 
 class CardField(Figure):
-    """Mismatches of one field with a counterparty, and whose message ended them."""
+    """The mismatches of one field with a counterparty, by which side's message resolved them."""
 
     place: str
     field: str
@@ -151,10 +150,10 @@ class CardField(Figure):
 
 
 class Card(Figure):
-    """How an institution and one counterparty work together.
+    """An institution's scorecard for one counterparty.
 
-    response, own_response: from the other side's first message to the counterparty's, or the institution's,
-    where that came second.
+    response: the time from the institution's first message to the counterparty's, where that came second.
+    own_response: the reverse.
     """
 
     counterparty: str
@@ -172,10 +171,10 @@ class Card(Figure):
 
 
 class Verification(Figure):
-    """What a replay of the contract from the archive comes to.
+    """The result of checking statistics against a replay of the archive.
 
-    same: the stored outcomes, and so the figures, are what the ledger gives. differing: the figures that are
-    not. findings: what else is not as it must be, found: how many; not_checked: sentences.
+    same: the stored outcomes, and so the figures, equal the replay's. differing: the figures that do not.
+    findings: other audit findings. found: their number. not_checked: what could not be replayed.
     """
 
     same: bool
@@ -186,12 +185,12 @@ class Verification(Figure):
 
 
 class FiguresReport(Figure):
-    """Everything, and what it takes to come to the same.
+    """The complete statistics report, with the parameters needed to reproduce it.
 
-    network_id, root: hexadecimal; root: of the tree over the entries up to `position`, which is -1 before
-    the first. time: ledger time there. contracts: ids of the contracts whose word is counted. by: until when
-    a match is on time, by the clock of its market, or of time_zone where it has none. institution: whose
-    relationships alone; None for all that this node reads. verification: None where none was asked for.
+    network_id, root: hexadecimal. root: the Merkle root of the entries up to `position`, which is -1 for an
+    empty ledger. time: ledger time there. contracts: the matching versions counted. by: the cut-off for an
+    on-time match, in the market's time zone, or else in time_zone. institution: only its relationships; None
+    for all that this node reads. verification: None unless requested.
     """
 
     network: str

@@ -1,9 +1,8 @@
-"""What figures note of each side of a trade while they are counted, in temporary tables beside the store.
+"""Temporary SQLite tables with the state of each half (one side of a trade) while statistics are counted.
 
-A half (canonical/contracts/matching/v1/records.py) is one side of a trade, and a trade is called by its
-earlier half. As each is a row that need not be in memory, what counting takes does not grow with the trades.
-There is nothing in them but ids, positions, counts and names of fields: the temporary files of SQLite lie
-outside of the node's folder.
+A trade has the id of its earlier half (canonical/contracts/matching/v1/records.py). The tables keep memory
+use independent of the number of trades. They hold only ids, positions, counts and field names, because
+SQLite's temporary files lie outside the node's folder.
 """
 
 import sqlite3
@@ -60,14 +59,14 @@ _LOST = (
     " AND json_extract(value, '$.opened') IN (SELECT position FROM decided WHERE finality = 'unknown')"
 )
 _IS_ALONE = "COALESCE(half.alone, -1) > COALESCE(half.own, -1)"
-# A half that was told as a part of another trade, and has not stood by itself since, is a trade no more.
+# A half that was paired into another trade, and has not been unpaired since, is not counted as a trade.
 _COUNTS = "COALESCE(MAX(COALESCE(half.own, -1), COALESCE(half.alone, -1)) > half.other, TRUE)"
 
 
 class Standing(NamedTuple):
-    """A trade as it stands. broker, investor: the position of each side's first message, None without one.
+    """A trade's state at the end of counting. broker, investor: the position of each side's first message.
 
-    finality: of its last result; final where nothing was told of it. until: when a match is on time.
+    finality: of its last result; final if it has none. until: the cut-off for an on-time match.
     """
 
     group: int
@@ -83,7 +82,7 @@ class Standing(NamedTuple):
 
 
 class Halves:
-    """The temporary tables. Groups are called by numbers. Use as a context manager."""
+    """Context manager for the temporary tables of trade sides. `group` is the number of a tally."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
@@ -104,56 +103,56 @@ class Halves:
             self._connection.execute(f"DROP TABLE IF EXISTS temp.{name}")
 
     def half_of(self, broker: str, investor: str, word: Word) -> str | None:
-        """The half that a message speaks of; None where the contract has forgotten it."""
+        """Return the id of the half that a message belongs to; None if no longer in the state."""
         key = messages_key(relationship(broker, investor), word.author, word.reference)
         row = self._connection.execute(_HALF, (key, word.kind.value)).fetchone()
         return str(row[0]) if row is not None else None
 
     def spoke(self, half: str, group: int | None, author: Role, position: int) -> None:
-        """A side has spoken of a half. group: None where that does not say the trade date."""
+        """Record a side's message for a half. group: None if the message has no trade date."""
         self._connection.execute(_SPOKE[author], (half, group, position))
 
     def group_of(self, half: str) -> int | None:
-        """Where what is said of a half belongs."""
+        """Return the number of the tally in which a half is counted, or None."""
         row = self._connection.execute("SELECT grp FROM temp.half WHERE half = ?", (half,)).fetchone()
         return row[0] if row is not None else None
 
     def role_of(self, half: str) -> Role | None:
-        """Whose half it is: whoever spoke of it first; None where that is forgotten."""
+        """Return the side that first sent a message for a half; None if unknown."""
         query = "SELECT broker, investor FROM temp.half WHERE half = ?"
         row = self._connection.execute(query, (half,)).fetchone()
         said = {role: at for role, at in zip(Role, row or (None, None), strict=True) if at is not None}
         return min(said, key=lambda role: said[role]) if said else None
 
     def amended(self, position: int, group: int) -> None:
-        """A replacement was accepted."""
+        """Record that a replacement message was accepted at a position."""
         self._connection.execute("INSERT OR REPLACE INTO temp.amended VALUES (?, ?, 0)", (position, group))
 
     def amended_after_match(self, position: int) -> None:
-        """It was one of an agreed trade."""
+        """Mark the replacement at a position as amending an agreed trade."""
         self._connection.execute("UPDATE temp.amended SET after = 1 WHERE position = ?", (position,))
 
     def was_partner(self, half: str, position: int) -> None:
-        """A half was told as the other one of a trade."""
+        """Record that a result named this half as the later half of a trade."""
         self._connection.execute(_PARTNER, (half, position))
 
     def was_left_alone(self, half: str, position: int) -> None:
-        """The earlier half of its trade was taken back, and this one stays."""
+        """Record that a half is unpaired because its trade's earlier half was cancelled."""
         self._connection.execute(_ALONE, (half, position))
 
     def stood(self, half: str, last: int, partner: str | None, standing: Standing) -> None:
-        """How a trade stands by its last result. partner: its other half, if it has or had one."""
+        """Record a trade's state as of its last result. partner: its other half, if it ever had one."""
         row = (half, standing.group, last, partner, standing.status.value, standing.how, standing.agreed_at)
         counted = (standing.funds, standing.matched, standing.finality.value, standing.until)
         self._connection.execute(_STOOD, (*row, *counted))
 
     def parts_in(self, half: str, group: int, fund: FundName, field: str) -> None:
-        """The sides of a trade part in a field."""
+        """Record an unresolved mismatch in a field of a trade's fund or block."""
         row = (half, group, self._number(fund), field)
         self._connection.execute("INSERT INTO temp.parting VALUES (?, ?, ?, ?)", row)
 
     def has_unmatched(self, half: str, group: int, fund: FundName) -> None:
-        """A fund of a trade is not matched."""
+        """Record that a fund of a trade is unmatched."""
         row = (half, group, self._number(fund))
         self._connection.execute("INSERT INTO temp.unmatched VALUES (?, ?, ?)", row)
 
@@ -161,7 +160,7 @@ class Halves:
         return self._funds.setdefault(fund, len(self._funds))
 
     def standings(self) -> Iterator[Standing]:
-        """All trades. A half of which nothing was told stands alone."""
+        """Yield the final state of every trade. A half without a result counts as unmatched."""
         query = (
             f"SELECT half.half, half.grp, CASE WHEN {_IS_ALONE} THEN 'NMAT' ELSE half.status END, half.how,"  # noqa: S608 - our own words
             " half.agreed_at, half.funds, half.matched,"
@@ -184,7 +183,7 @@ class Halves:
                 )
 
     def partings(self) -> Iterator[tuple[int, FundName, str, bool]]:
-        """Group, fund and field of what parts at the end; whether the two still are a pair."""
+        """Yield group, fund and field of each unresolved mismatch, and whether its trade exists."""
         query = (
             f"SELECT parting.grp, fund, field, {_COUNTS}"  # noqa: S608 - our own words
             " FROM temp.parting JOIN temp.half USING (half)"
@@ -195,7 +194,7 @@ class Halves:
                 yield group, names[fund], field, bool(counts)
 
     def unmatched(self) -> Iterator[tuple[int, FundName, int]]:
-        """Group and name of funds that are not matched, and in how many trades."""
+        """Yield group, fund and the number of trades in which that fund is unmatched."""
         query = (
             "SELECT unmatched.grp, fund, COUNT(*) FROM temp.unmatched JOIN temp.half USING (half)"  # noqa: S608 - our own words
             f" WHERE {_COUNTS} GROUP BY unmatched.grp, fund"
@@ -206,7 +205,7 @@ class Halves:
                 yield group, names[fund], count
 
     def amendments(self) -> Iterator[tuple[int, bool, int]]:
-        """Group, whether after match, how many."""
+        """Yield group, whether the amendments came after the match, and their number."""
         with closing(
             self._connection.execute("SELECT grp, after, COUNT(*) FROM temp.amended GROUP BY grp, after")
         ) as rows:

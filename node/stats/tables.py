@@ -1,8 +1,6 @@
-"""Figures as tables of text, for sheets: one per file, RFC 4180, UTF-8, plain decimals with a point.
+"""Export a statistics report as CSV: one file per table, RFC 4180, UTF-8, plain decimals with a point.
 
-    write_csv(report, folder)       total.csv, days.csv, relationships.csv, funds.csv … and ledger.csv
-
-The columns are the names of the model (node.stats.report); a model within a model gives its names in front.
+Columns are named after the fields of node.stats.report; those of a nested model get its name as a prefix.
 """
 
 import csv
@@ -31,7 +29,7 @@ LEDGER = ("network", "network_id", "position", "root", "time", "contracts", "tim
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """One table: its name, its columns, and its rows as text."""
+    """One table of a statistics report: its name, columns, and rows as text."""
 
     name: str
     columns: tuple[str, ...]
@@ -39,7 +37,7 @@ class Table:
 
 
 def tables(report: FiguresReport) -> tuple[Table, ...]:
-    """All tables of a report; the last says of what ledger they are."""
+    """Convert a statistics report to tables. The last one identifies the ledger that was counted."""
     fields = [(card.counterparty, *(_texts(field))) for card in report.cards for field in card.fields]
     return (
         _table("total", Figures, [report.total]),

@@ -1,4 +1,4 @@
-"""Sums: what is counted of one relationship and trade date, and how sums become figures."""
+"""Running totals per relationship and trade date, and their conversion to report figures."""
 
 import datetime
 from array import array
@@ -33,7 +33,7 @@ _SHARE = Decimal("0.0001")
 
 
 class Group(NamedTuple):
-    """One relationship and trade date; None for messages that were refused and name none."""
+    """A tally's trade date and relationship. The date is None for rejected messages that name none."""
 
     trade_date: datetime.date | None
     broker: str
@@ -46,11 +46,11 @@ def _times() -> "array[int]":
 
 @dataclass(slots=True)
 class Tally:
-    """What is counted of a group. counts: by the names of node.stats.report.Figures.
+    """Running totals for a set of trades. counts: keyed by the fields of node.stats.report.Figures.
 
-    to_match, response: how long each took, in microseconds, the latter by the side that answers. funds: how
-    often each is agreed, and how, or open. unlike: mismatches of each fund. ends, open: of mismatches, by
-    place and field. contracts: ids of those whose word is counted.
+    to_match, response: durations in microseconds, the latter by responding side. funds: counts by fund and
+    how it was agreed, or open. unlike: mismatches by fund. ends, open: resolved and unresolved mismatches by
+    level and field. contracts: the matching versions counted.
     """
 
     counts: Counter[str] = field(default_factory=Counter)
@@ -65,7 +65,7 @@ class Tally:
     contracts: set[str] = field(default_factory=set)
 
     def stands(self, standing: Standing) -> None:
-        """Count a trade by how it stands. Of one that is disputed nothing holds: nobody was told of it."""
+        """Count a trade by its final state. A disputed one counts only as disputed."""
         status = standing.status
         self.counts["trades"] += 1
         self.counts["funds"] += standing.funds
@@ -86,7 +86,7 @@ class Tally:
         known.dissolved += ends.dissolved
 
     def add(self, other: "Tally") -> None:
-        """Count what another has counted, too."""
+        """Add another tally's totals to this one."""
         self.counts.update(other.counts)
         self.to_match.extend(other.to_match)
         for role in Role:
@@ -101,7 +101,7 @@ class Tally:
         self.contracts |= other.contracts
 
     def figures(self) -> Figures:
-        """All that is one number for the group."""
+        """Convert the totals to report figures."""
         named = {name: count for name, count in self.counts.items() if count}
         return Figures(
             **named,
@@ -113,14 +113,14 @@ class Tally:
 
 @dataclass(slots=True)
 class Counted:
-    """All that was counted, by relationship and trade date."""
+    """All tallies of a statistics run, by relationship and trade date."""
 
     tallies: dict[Group, Tally] = field(default_factory=dict)
     _groups: list[Group] = field(default_factory=list)
     _numbers: dict[Group, int] = field(default_factory=dict)
 
     def number(self, group: Group) -> int:
-        """What a group is called in the temporary tables."""
+        """Return a group's number in the temporary tables, creating its tally if it is new."""
         if group not in self._numbers:
             self._numbers[group] = len(self._groups)
             self._groups.append(group)
@@ -128,12 +128,12 @@ class Counted:
         return self._numbers[group]
 
     def tally(self, number: int) -> Tally:
-        """Of the group that is called so."""
+        """Return the tally of the group with this number."""
         return self.tallies[self._groups[number]]
 
 
 def together(tallies: Iterable[Tally]) -> Tally:
-    """The sum of some."""
+    """Return the sum of several tallies."""
     total = Tally()
     for tally in tallies:
         total.add(tally)
@@ -141,23 +141,23 @@ def together(tallies: Iterable[Tally]) -> Tally:
 
 
 def place_of(fund: FundName) -> str:
-    """Where a mismatch of a fund, or of BLOCK, is."""
+    """Return the level of a mismatch: "block" for BLOCK, else "fund"."""
     return IN_BLOCK if fund == BLOCK else IN_FUND
 
 
 def agreed(counts: Counter[str]) -> int:
-    """How many trades are agreed."""
+    """Return the number of agreed trades: those on time plus those late."""
     return counts["on_time"] + counts["late"]
 
 
 def share(counts: Counter[str]) -> Decimal | None:
-    """Of the trades that were not taken back, the part that was agreed on time; four decimals."""
+    """Return the fraction of uncancelled trades that were agreed on time, to four decimals."""
     base = counts["trades"] - counts["cancelled"] - counts["cancelled_after_match"]
     return (Decimal(counts["on_time"]) / base).quantize(_SHARE, ROUND_HALF_UP) if base else None
 
 
 def span(times: "array[int]") -> Span:
-    """How long something took. times: in microseconds."""
+    """Return the count, median and 95th percentile of durations given in microseconds."""
     if not times:
         return Span()
     ordered = sorted(times)

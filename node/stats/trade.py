@@ -1,4 +1,4 @@
-"""One trade's results in their order, and what they come to: how it stands, how it came there."""
+"""Accumulate one trade's statistics from its results, in order."""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
@@ -14,7 +14,7 @@ EXACTLY, WITHIN, CALCULATED, OPEN = "exactly", "within_tolerance", "by_calculati
 
 FundName = tuple[str, str]
 """Scheme and code of an account."""
-BLOCK: FundName = ("", "")  # stands where a fund would
+BLOCK: FundName = ("", "")  # placeholder fund name for the block
 _ALONE = (TradeStatus.UNMATCHED, TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
 _MATCHED = {Status.MATCHED, Status.WITHIN_TOLERANCE}
 _DIFFERS = (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)
@@ -22,7 +22,7 @@ _DIFFERS = (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)
 
 @dataclass(slots=True)
 class Ends:
-    """Mismatches of one field, and how they ended."""
+    """The number of mismatches in one field, and how many were resolved in each way."""
 
     mismatches: int = 0
     by_broker: int = 0
@@ -30,7 +30,7 @@ class Ends:
     dissolved: int = 0
 
     def end(self, role: Role | None) -> None:
-        """One has ended, by a side's message, or by the end of the pair."""
+        """Count a mismatch as resolved by a side's message, or as dissolved if `role` is None."""
         if role is Role.BROKER:
             self.by_broker += 1
         elif role is Role.INVESTOR:
@@ -41,13 +41,13 @@ class Ends:
 
 @dataclass(slots=True)
 class Trade:
-    """A trade up to a position.
+    """The statistics of one trade, accumulated from its results.
 
-    role: whose half it is called by, None where that is forgotten. last: the position of its last result.
-    agreed_at: since when it stands agreed without a break. how: it is agreed. ends: by fund, or BLOCK, and
-    field. open: the fields in which the sides part now. funds: how each is matched, as last told, None for
-    one that is not. counts: of changes, by the names of node.stats.report. amended: positions of replacements
-    after match. contracts: ids of those that told it.
+    role: the side of its earlier half, if known. last: the position of its last result. agreed_at: the
+    position since which it has stayed agreed. how: the way it was agreed. ends: mismatch counts by fund (or
+    BLOCK) and field. open: the fields now mismatched. funds: how each is matched; None if it is not. counts:
+    of changes, keyed as in node.stats.report. amended: positions of replacements after the match. contracts:
+    the matching versions of its results.
     """
 
     role: Role | None = None
@@ -66,7 +66,7 @@ class Trade:
     _asked: Role | None = None
 
     def take(self, told: Told, position: int, sender: Role | None, *, replaces: bool) -> None:
-        """Take the next result. sender: the side whose message caused it; replaces: that is a replacement."""
+        """Apply the next result. sender, replaces: who sent its message, and whether as a replacement."""
         self.contracts.add(told.contract)
         if is_reply_only(told):
             return
@@ -87,14 +87,14 @@ class Trade:
         self.last, self.told, self.status = position, told, status
 
     def _status(self, told: Told) -> TradeStatus:
-        """How it stands: where the side that came second took its word back, the first stands alone."""
+        """Return the status; if the later side cancelled, the earlier one is unmatched again."""
         is_left = told.status is TradeStatus.CANCELLED and self.role not in (None, told.cancelled_by)
         return TradeStatus.UNMATCHED if is_left else told.status
 
     def _change(self, told: Told, sender: Role | None) -> None:
-        """What one side asks for after match agreed, and what became of it."""
+        """Count change requests after match agreed, and how they ended."""
         if self._asked is not None and told.status is TradeStatus.CHANGE_REQUESTED:
-            return  # it still waits, and is told again
+            return  # the request is still pending
         if told.change is not None and not told.change.refused:
             self.counts["cancellations_asked" if told.change.cancels else "amendments_asked"] += 1
             self._asked = told.change.by
@@ -114,7 +114,7 @@ class Trade:
         for name, parts in shown.items():
             self._differ(name, [d for part in parts for d in part.differences], sender)
             self.funds[name] = _how(parts)
-        if told.status is TradeStatus.MATCH_AGREED:  # then all funds are told
+        if told.status is TradeStatus.MATCH_AGREED:  # such a result lists all funds
             for name in [name for name in self.open if name not in shown]:
                 self._differ(name, (), sender)
             self.funds = {name: self.funds[name] for name in shown}
@@ -122,7 +122,7 @@ class Trade:
 
     def _differ(self, name: FundName, differences: Sequence[Unlike], sender: Role | None) -> None:
         if not differences and name not in self.open:
-            return  # of most funds of most trades
+            return  # the common case
         now = frozenset(one.field for one in differences if not one.within)
         before = self.open.pop(name, frozenset())
         for one in now - before:
@@ -141,12 +141,12 @@ class Trade:
 
 
 def other_side(role: Role) -> Role:
-    """The role that is not this one."""
+    """Return the counterparty's role."""
     return Role.INVESTOR if role is Role.BROKER else Role.BROKER
 
 
 def statements_of(told: Told, author: Role) -> Iterator[Word]:
-    """What a side has stated, of all that a result rests on."""
+    """Yield one side's notices, allocations, confirmations and calculations behind a result."""
     return (word for word in told.words() if word.author is author and word.kind in STATEMENTS)
 
 

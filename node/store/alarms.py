@@ -1,4 +1,4 @@
-"""Alarms: what a person must look at, kept until it is over.
+"""Alarms: problems that need an operator's attention, stored until they are cleared.
 
 An alarm is stored with its English text, and with the code and parameters from which other languages are
 rendered. Alarms that a release before store version 17 raised have no code.
@@ -29,9 +29,9 @@ class StoredAlarm(NamedTuple):
 
 
 def raise_alarm(connection: sqlite3.Connection, key: str, text: CodedText) -> bool:
-    """Note something that a person must look at. key: what it is about; it is told once until it is over.
+    """Raise an alarm unless one with this `key` is active, and return whether it is new.
 
-    text: never what a message says. Returns whether the alarm is new.
+    text: must never quote a client's message.
     """
     cursor = connection.execute(
         "INSERT INTO alarm (key, raised, text, code, parameters) VALUES (?, ?, ?, ?, ?) ON CONFLICT (key)"
@@ -45,7 +45,7 @@ def raise_alarm(connection: sqlite3.Connection, key: str, text: CodedText) -> bo
 
 
 def reword_alarm(connection: sqlite3.Connection, key: str, text: CodedText) -> None:
-    """Say in other words what is told already. Nobody is told anew."""
+    """Change the text of an active alarm without notifying anyone again."""
     connection.execute(
         "UPDATE alarm SET text = ?1, code = ?2, parameters = ?3"
         " WHERE key = ?4 AND cleared IS NULL AND text <> ?1",
@@ -54,7 +54,7 @@ def reword_alarm(connection: sqlite3.Connection, key: str, text: CodedText) -> N
 
 
 def clear_alarm(connection: sqlite3.Connection, key: str) -> None:
-    """Note that it is over."""
+    """Mark the alarm with this key as over."""
     cursor = connection.execute(
         "UPDATE alarm SET cleared = ? WHERE key = ? AND cleared IS NULL", (time.time_ns() // 1000, key)
     )
@@ -63,9 +63,9 @@ def clear_alarm(connection: sqlite3.Connection, key: str) -> None:
 
 
 def tell_alarms(connection: sqlite3.Connection, about: str, found: Mapping[str, CodedText]) -> None:
-    """Raise an alarm for all that is found, by key and text, and end those that are over.
+    """Raise the alarms in `found` (text by key), and clear the other active ones of the same prefix.
 
-    about: what their keys begin with.
+    about: the prefix of their keys.
     """
     for alarm in active_alarms(connection, about):
         if found.get(alarm.key) != alarm.text:
@@ -75,7 +75,7 @@ def tell_alarms(connection: sqlite3.Connection, about: str, found: Mapping[str, 
 
 
 def is_raised(connection: sqlite3.Connection, key: str) -> bool:
-    """Whether it is not over yet."""
+    """Return whether the alarm with this key is active."""
     row = connection.execute("SELECT 1 FROM alarm WHERE key = ? AND cleared IS NULL", (key,)).fetchone()
     return row is not None
 

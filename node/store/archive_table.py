@@ -22,7 +22,7 @@ def empty_sealed(connection: sqlite3.Connection, sequences: list[int]) -> int:
 
 
 def entries_archived(connection: sqlite3.Connection) -> int:
-    """How many entries the store has."""
+    """Return the number of ledger entries in the store."""
     query = "SELECT first + entries FROM archive ORDER BY sequence DESC LIMIT 1"
     row = connection.execute(query).fetchone()
     return int(row[0]) if row is not None else 0
@@ -40,6 +40,6 @@ def block_holding(connection: sqlite3.Connection, position: int) -> list[tuple[i
 
 
 def counted_block(connection: sqlite3.Connection, sp: str, seq: int) -> tuple[int, bytes] | None:
-    """Return sequence and digest of the block that counts as an SP's number `seq`."""
+    """Return sequence and digest of an SP's valid block number `seq`; None if there is none."""
     query = "SELECT sequence, digest FROM archive WHERE sp = ? AND seq = ? AND fault IS NULL"
     return next(iter(each(connection, query, sp, seq)), None)

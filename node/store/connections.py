@@ -1,13 +1,9 @@
-"""The one way to a store's files: by SQLite, or as bytes.
+"""The only way to open the store's files, through SQLite or as raw bytes.
 
-    connect(store)          a connection of SQLite
-    connect_unchanging()    one to a file that nobody writes any more
-    bytes_of(store)         its file, open for reading; or its log
-
-SQLite guards a store by POSIX locks. A process loses all that it holds on a file as soon as it closes any
-descriptor of that file (https://www.sqlite.org/howtocorrupt.html, 2.2). Another program that closes the store
-then takes itself for the last one and deletes the log, and what the node acknowledges from there on is in no
-file. So what is opened here as bytes is closed after this process's last connection to the store, not before.
+SQLite protects a database with POSIX locks, and a process loses all its locks on a file when it closes any
+descriptor of it (https://www.sqlite.org/howtocorrupt.html, 2.2). Another program could then take itself for
+the last user and delete the write-ahead log, losing what the node acknowledges afterwards. So raw descriptors
+stay open until this process has closed its last connection to the store.
 """
 
 import errno
@@ -28,15 +24,15 @@ BUSY_SECONDS = 5.0
 _Inode = tuple[int, int]
 
 _lock = threading.Lock()
-_failed = threading.local()  # error: what a function raised that SQLite had called
-_connections: Counter[_Inode] = Counter()  # that are open, by the store's file
-_read: defaultdict[_Inode, list[int]] = defaultdict(list)  # descriptors that wait for the last of them
+_failed = threading.local()  # error: the last exception of a user-defined SQL function
+_connections: Counter[_Inode] = Counter()  # open connections, by the store's inode
+_read: defaultdict[_Inode, list[int]] = defaultdict(list)  # closed with the last connection
 
 
 class Connection(sqlite3.Connection):
-    """A connection that is counted until it is closed. One that nobody closes keeps descriptors open.
+    """An SQLite connection to the store, counted so that raw descriptors stay open until it is closed.
 
-    beside: closes what the connection has opened itself. is_writer: it is that of the store's one writer.
+    beside: a callback that closes its extra resources. is_writer: it belongs to the store's one writer.
     """
 
     store: _Inode | None = None
@@ -44,7 +40,7 @@ class Connection(sqlite3.Connection):
     is_writer: bool = False
 
     def close(self) -> None:
-        """Close it, and after the last one of its store what was read as bytes."""
+        """Close the connection and, if it is the store's last one, the pending raw descriptors."""
         if self.beside is not None:
             self.beside()
         super().close()
@@ -56,9 +52,9 @@ class Connection(sqlite3.Connection):
 
 
 def connect(store: Path, mode: Literal["ro", "rw", "rwc"] = "rw") -> Connection:
-    """A connection for any thread, which begins no transaction by itself. Raises sqlite3.Error, OSError.
+    """Open an autocommit connection to the store, for any thread. Raises sqlite3.Error, OSError.
 
-    mode: to read alone; to write, too; or also to make the file where there is none.
+    mode: read-only, read-write, or read-write and create.
     """
     with _lock:
         connection = sqlite3.connect(
@@ -75,23 +71,23 @@ def connect(store: Path, mode: Literal["ro", "rw", "rwc"] = "rw") -> Connection:
 
 
 def connect_unchanging(path: Path) -> sqlite3.Connection:
-    """A connection to a file that nobody writes, on any file system: without locks. Raises sqlite3.Error."""
+    """Open an immutable SQLite file without locks, so on any file system. Raises sqlite3.Error."""
     uri = f"{path.absolute().as_uri()}?mode=ro&immutable=1"
     return sqlite3.connect(uri, isolation_level=None, check_same_thread=False, uri=True)
 
 
 def note_failure(error: Exception) -> None:
-    """Keep why a function that SQLite has called fails: the error that SQLite raises for it does not say."""
+    """Remember an exception from a user-defined SQL function: SQLite's own error omits it."""
     _failed.error = error
 
 
 def failure_of(error: sqlite3.Error) -> Exception | None:
-    """Why a function failed that SQLite called in this thread; None where an error has another cause."""
+    """Return the exception of a user-defined SQL function behind an SQLite error; None if there is none."""
     return getattr(_failed, "error", None) if "user-defined function" in str(error) else None
 
 
 def denied(store: Path) -> str | None:
-    """Which of a store's files this user may not use, and what to do: SQLite does not say that."""
+    """Return an error text if this user lacks access to one of the store's files; SQLite does not say."""
     for path in (store.with_name(f"{store.name}{part}") for part in ("", "-wal", "-shm")):
         if path.exists() and not os.access(path, os.R_OK | os.W_OK):
             return unusable(PermissionError(errno.EACCES, os.strerror(errno.EACCES), str(path)))
@@ -100,7 +96,7 @@ def denied(store: Path) -> str | None:
 
 @contextmanager
 def telling_why() -> Iterator[None]:
-    """Raise why a function failed that SQLite called here, in the place of the error that does not say."""
+    """Replace SQLite's generic error in the block with the exception of the failed SQL function."""
     try:
         yield
     except sqlite3.OperationalError as error:
@@ -109,7 +105,7 @@ def telling_why() -> Iterator[None]:
 
 @contextmanager
 def bytes_of(store: Path, part: Path | None = None) -> Iterator[FileIO]:
-    """A store's file, unbuffered; or a part of the store, such as its log. Raises OSError."""
+    """Open the store's file, or a `part` such as its log, for unbuffered reading. Raises OSError."""
     of = _inode(store)
     descriptor = os.open(part or store, os.O_RDONLY)
     try:

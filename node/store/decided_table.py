@@ -94,7 +94,7 @@ def due_for_attestation(connection: sqlite3.Connection, limit: int) -> list[tupl
 
 
 def waiting_for_the_other_side(connection: sqlite3.Connection, sp: str) -> list[tuple[int, bytes]]:
-    """Positions, with the key ids of their secrets, that this node has attested and not all others have."""
+    """Return position and key id of decisions that this node has attested and another node has not yet."""
     return each(
         connection,
         "SELECT position, key_id FROM decided CROSS JOIN attested USING (position)"  # the few open ones first

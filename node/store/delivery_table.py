@@ -102,10 +102,10 @@ def release_restored(connection: sqlite3.Connection, after: int) -> None:
 def queue_again(
     connection: sqlite3.Connection, client: str, since: int, reference: str, *, as_new: bool
 ) -> int:
-    """Queue what went to a client since then, in the order of that time; how much it is.
+    """Requeue a client's past deliveries in their original order, and return how many.
 
-    since: in microseconds since 1970. reference: of the message that was answered; empty for all.
-    as_new: as further deliveries with ids of their own, because what has these ids has reached the client.
+    since: microseconds since 1970. reference: only answers to this message; empty for all. as_new: queue
+    copies with new ids, because the client already has the original ids.
     """
     _bring_back(connection, client, since, reference)
     which = f"client = ?1 AND delivered >= ?2 AND NOT {HELD_BACK} AND (?3 = '' OR {_ABOUT})"
@@ -121,7 +121,7 @@ def queue_again(
 
 
 def _bring_back(connection: sqlite3.Connection, client: str, since: int, reference: str) -> None:
-    """Have the store hold again what lies in the files of sealed days. Raises SealedDayError."""
+    """Copy the deliveries' bytes back from archived days' files. Raises SealedDayError."""
     query = (
         "SELECT number, sealed_key FROM delivery WHERE client = ?1 AND delivered >= ?2"  # noqa: S608 - a constant
         f" AND sealed_key IS NOT NULL AND (?3 = '' OR {_ABOUT}) ORDER BY number"

@@ -1,7 +1,4 @@
-"""The numbers of rows that were destroyed on purpose, so that nobody takes them for lost.
-
-note_destroyed(connection, "raw", numbers)     without_destroyed(connection, "raw", spans) -> spans
-"""
+"""A record of the row numbers that were destroyed on purpose, so that they are not reported as lost."""
 
 import sqlite3
 from collections.abc import Iterable
@@ -9,7 +6,7 @@ from collections.abc import Iterable
 from node.store.store import each, keep_setting, setting
 
 Span = tuple[int, int]
-"""Numbers from one to another, both included."""
+"""A range of row numbers, with both ends included."""
 
 TABLES = ("raw", "submission", "delivery", "unwritten", "refused")
 SETTINGS = tuple(f"destroyed/{table}" for table in TABLES)
@@ -21,7 +18,7 @@ def destroy(connection: sqlite3.Connection, table: str, delete: str) -> None:
 
 
 def note_destroyed(connection: sqlite3.Connection, table: str, numbers: Iterable[int]) -> None:
-    """Keep which rows of a table are destroyed. Those of days that follow each other are one span."""
+    """Record that rows of a table were destroyed on purpose, merging adjacent numbers into ranges."""
     spans: list[Span] = []
     for first, last in sorted([*_destroyed(connection, table), *((number, number) for number in numbers)]):
         if spans and first <= spans[-1][1] + 1:
@@ -33,7 +30,7 @@ def note_destroyed(connection: sqlite3.Connection, table: str, numbers: Iterable
 
 
 def without_destroyed(connection: sqlite3.Connection, table: str, missing: Iterable[Span]) -> list[Span]:
-    """Of the numbers of missing rows, those that nobody has destroyed on purpose."""
+    """Return the ranges of missing row numbers, less those that were destroyed on purpose."""
     left = list(missing)
     for first, last in _destroyed(connection, table):
         before = [(one, min(other, first - 1)) for one, other in left]

@@ -1,7 +1,7 @@
-"""Room on the disk: where it runs out, a node ends what it was doing and begins anew once there is some.
+"""Handling of a full disk: the node stops its work and restarts it once there is space.
 
-What was under way is rolled back as a whole, so nothing is half done; clients see their sessions end, and
-files stay where they lie, until the node is back.
+Work in progress is rolled back completely. Clients' sessions end, and their files stay in place until the
+node is back.
 """
 
 import asyncio
@@ -22,13 +22,13 @@ log = structlog.get_logger(__name__)
 
 
 class Room:
-    """The free room on the file system of a folder."""
+    """The free space on a folder's file system."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
 
     async def wait(self) -> None:
-        """Return when there is enough to go on."""
+        """Wait until at least ROOM_BYTES_MIN are free."""
         while (free := shutil.disk_usage(self._folder).free) < ROOM_BYTES_MIN:  # noqa: ASYNC110 - a disk tells nobody when it has room
             await asyncio.sleep(LOOK_SECONDS)
         log.info("there is room again, the node goes on", free_bytes=free)
@@ -36,7 +36,7 @@ class Room:
 
 @contextmanager
 def waiting_for_room(folder: Path) -> Iterator[Room]:
-    """End the block where it fails for want of room alone; then wait for some. Other errors pass."""
+    """Suppress an exception group caused only by a full disk. Yields an object that waits for space."""
     try:
         yield Room(folder)
     except BaseExceptionGroup as group:

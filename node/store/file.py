@@ -1,17 +1,7 @@
-"""The store's file: opened once it has proved that it is whole, and sealed when it is closed in order.
+"""Opening the store's file after an integrity check, and recording its checksum on a clean close.
 
-    open_store(path)    for writing; looks it over first      connect_for_reading(path)    at any time
-    close_store(connection, path)
-
-A seal proves it to the bit where the store was closed in order (node.store.seal); else what it holds is
-looked at (node.store.integrity).
-
-    StoreError                  it cannot be opened or written
-        StoreDamagedError       it is not what was written: the ledger and the peers have most of it
-        StoreFullError          there is no room; what was to be written may be tried again
-        StoreVersionError       another release made it
-            StoreOutdatedError  an earlier one: the node changes it when it starts (node.store.migrations)
-                StoreDowngradedError  `yakujo downgrade` made it: `yakujo restore` opens it
+After a clean close the checksum, or seal, verifies the file (node.store.seal). Otherwise its contents are
+checked (node.store.integrity).
 """
 
 import errno
@@ -35,7 +25,7 @@ from node.store.sqlite_pages import PAGE_BYTES
 SCHEMA = Path(__file__).with_name("schema.sql")
 STORE_FILE = "yakujo.db"  # in the data folder
 CACHE_KIB = 65_536
-LOG_PAGES = 4_000  # until the log is brought into the file: pages that change again and again are copied once
+LOG_PAGES = 4_000  # between WAL checkpoints, so that frequently changed pages are copied once
 
 _PRIMARY = 0xFF  # the part of SQLite's error codes that says the kind
 _DAMAGE = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
@@ -51,7 +41,7 @@ class StoreError(YakujoError):
 
 
 class StoreDamagedError(StoreError):
-    """The store is not what was written: it must neither be trusted nor written any more."""
+    """The store is corrupt, and must no longer be trusted or written."""
 
     exit_code = NOT_DONE
 
@@ -63,7 +53,7 @@ class StoreDamagedError(StoreError):
 
 
 class StoreFullError(StoreError):
-    """There is no room on the disk. Nothing of the job was written, and the same job may be tried again."""
+    """The store's disk is full. The job wrote nothing and may be retried."""
 
     def __init__(self, path: Path, what: str = "the disk is full. Make room: the node then goes on") -> None:
         super().__init__(f"{path} cannot be written: {what}")
@@ -83,7 +73,7 @@ class StoreVersionError(StoreError):
 
 
 class StoreOutdatedError(StoreVersionError):
-    """The store was made by an earlier release, and no node of this one has been started on it yet."""
+    """The store was made by an earlier release, and this release's node has not migrated it yet."""
 
     mend = "start the node with `yakujo run`, which changes it for this release, and try again once it runs"
 
@@ -98,10 +88,10 @@ class StoreDowngradedError(StoreOutdatedError):
 
 
 def open_store(path: Path, progress: Progress = no_progress) -> sqlite3.Connection:
-    """A connection for writing: WAL, every commit on disk before it returns. Makes the file, mode 0600.
+    """Open the store for writing, in WAL mode with synced commits. Creates the file with mode 0600.
 
-    Looks the store over first; close_store seals it again. Where others may write to it, whoever calls either
-    has the turn (node.store.turn). Raises StoreError and what is below it.
+    Checks its integrity first. If others may write, the caller of this and of close_store must hold the write
+    lock (node.store.turn). Raises StoreError or a subclass.
     """
     with ExitStack() as stack:
         try:
@@ -127,11 +117,11 @@ def open_store(path: Path, progress: Progress = no_progress) -> sqlite3.Connecti
 
 
 def close_store(connection: sqlite3.Connection, path: Path, progress: Progress = no_progress) -> None:
-    """Close a store that is in order, and seal it; without a seal it is looked over when next opened."""
+    """Close a healthy store and record its checksum; without one, the next open checks its contents."""
     try:
         with closing(connection):
             busy, *_ = connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
-            connection.execute("BEGIN IMMEDIATE")  # who writes beside the node waits, then sees the seal
+            connection.execute("BEGIN IMMEDIATE")  # another writer waits, then sees the seal
             if busy or (wal_of(path).exists() and wal_of(path).stat().st_size):
                 log.warning("the store is closed without a seal", reason="another program holds it open")
             else:
@@ -142,9 +132,9 @@ def close_store(connection: sqlite3.Connection, path: Path, progress: Progress =
 
 
 def connect_for_reading(path: Path, oldest: int | None = None) -> Connection:
-    """A connection to the file alone: node.store.sealed_days has the one for questions. Raises StoreError.
+    """Open the store's file read-only, without archived days (see read_store). Raises StoreError.
 
-    oldest: the first version of the tables that the caller can read; if not given, this release's.
+    oldest: the oldest schema version that the caller can read; by default this release's.
     """
     with ExitStack() as stack:
         try:
@@ -162,7 +152,7 @@ def connect_for_reading(path: Path, oldest: int | None = None) -> Connection:
 
 
 def _absent(path: Path, error: sqlite3.Error) -> StoreError:
-    """Why there is no store to read, which may be there and closed to this user."""
+    """Return the error for a store that is missing, or inaccessible to this user."""
     try:
         path.stat()
     except (FileNotFoundError, NotADirectoryError):
@@ -177,7 +167,7 @@ def _absent(path: Path, error: sqlite3.Error) -> StoreError:
 
 
 def _check_files(path: Path, progress: Progress) -> bool:
-    """Whether a seal says that the store is whole. Raises StoreDamagedError, StoreVersionError, OSError."""
+    """Return whether a seal proves the store intact. Raises StoreDamagedError, StoreVersionError, OSError."""
     seal = read_seal(path)
     if seal is None:
         _refuse(path, damage_to_files(path))
@@ -190,7 +180,6 @@ def _check_files(path: Path, progress: Progress) -> bool:
 
 
 def _refuse(path: Path, damage: Iterator[str]) -> None:
-    """Raise StoreDamagedError where there is any damage."""
     if found := list(damage):
         raise StoreDamagedError(path, found[0] + (f", and {len(found) - 1} more" if found[1:] else ""))
 
@@ -232,7 +221,7 @@ def _prepare(connection: sqlite3.Connection, *, is_new: bool) -> None:
     connection.execute(f"PRAGMA wal_autocheckpoint = {LOG_PAGES}")
     connection.execute("PRAGMA synchronous = FULL")
     connection.execute("PRAGMA foreign_keys = ON")
-    # What an institution has destroyed is to leave no trace, nor to be written to a temporary file meanwhile.
+    # Destroyed data must leave no trace, in the store or in temporary files.
     connection.execute("PRAGMA secure_delete = ON")
     connection.execute("PRAGMA temp_store = MEMORY")
     if is_new:
@@ -241,7 +230,7 @@ def _prepare(connection: sqlite3.Connection, *, is_new: bool) -> None:
 
 
 def as_store_error(path: Path, verb: str, error: Exception) -> StoreError:
-    """An error of the disk or of SQLite as the node can take it."""
+    """Convert a disk or SQLite error into the matching StoreError. verb: such as "read" or "written"."""
     if isinstance(error, sqlite3.Error) and isinstance(known := failure_of(error), StoreError):
         return known
     if _is(error, _DAMAGE):

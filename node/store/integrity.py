@@ -1,10 +1,6 @@
-"""Whether a store is whole that was not closed in order: nobody sealed it, so its parts speak for themselves.
+"""Integrity checks for a store that was not closed cleanly and so has no checksum.
 
-    damage_to_files(path)           before it is opened: what is cut off, what SQLite would pass over
-    damage_to_content(connection)   its structure, and what has digests in it
-
-Each gives sentences for an operator; none where all is well. `node.audit.scrub` looks at more, and takes
-longer.
+Each check yields one sentence per problem, for an operator. `node.audit.scrub` checks more and takes longer.
 """
 
 import hashlib
@@ -19,10 +15,10 @@ from node.store.seal import Progress, no_progress, wal_of
 from node.store.sqlite_pages import Pages
 from node.store.sqlite_rows import ROWID_MAX
 
-# To look a store over takes 1.7 s per GB where the disk gives 1 GB per second: 4 GiB within the 10 s of a
-# node's start. Of a larger one the newest blocks and messages are looked at, 256 MiB of each: they lie
-# scattered, and take 5 s per GB of blocks and 20 s per GB of messages. What is older was read by the nightly
-# scrubs before, and is tonight; a crash endangers what was written last.
+# Checking a store takes 1.7 s per GB where the disk gives 1 GB per second: 4 GiB within the 10 s of a node's
+# start. In a larger one only the newest blocks and messages are checked, 256 MiB of each: they lie scattered,
+# and take 5 s per GB of blocks and 20 s per GB of messages. Nightly scrubs cover older data, and a crash
+# endangers only the latest writes.
 WHOLE_BYTES_MAX = 4 * 2**30
 NEWEST_BYTES_MAX = 2**28
 STRUCTURE_FINDINGS_MAX = 20
@@ -33,7 +29,7 @@ _CHUNK_ROWS = 32  # blocks have up to 900 KiB
 
 @dataclass(frozen=True, slots=True)
 class Digested:
-    """Rows that carry a digest of what they hold. is_text: in hexadecimal."""
+    """The column names of a table whose rows carry a digest of their content. is_text: it is hexadecimal."""
 
     table: str
     number: str
@@ -48,7 +44,7 @@ MESSAGES = Digested("raw", "id", "bytes", "digest", is_text=True, noun="raw mess
 
 
 def damage_to_files(path: Path) -> Iterator[str]:
-    """What is wrong with the files of a store. Raises OSError."""
+    """Yield the damage to a store's files, such as truncation, before SQLite opens them. Raises OSError."""
     if path.stat().st_size == 0:
         if wal_of(path).exists() and wal_of(path).stat().st_size:
             yield "nothing is left of it but its log"
@@ -65,7 +61,7 @@ def damage_to_files(path: Path) -> Iterator[str]:
 def damage_to_content(
     connection: sqlite3.Connection, path: Path, progress: Progress = no_progress
 ) -> Iterator[str]:
-    """What is wrong inside a store: all of it, or the newest of a large one. Raises OSError."""
+    """Yield the damage inside a store; in a large one only the newest rows are checked. Raises OSError."""
     size = path.stat().st_size
     if size <= WHOLE_BYTES_MAX:
         read_ahead(path, size, progress)
@@ -76,9 +72,9 @@ def damage_to_content(
 
 
 def structure(connection: sqlite3.Connection, check: str, table: str = "") -> Iterator[str]:
-    """What SQLite finds. check: quick_check, or integrity_check, which also compares indexes with tables.
+    """Yield SQLite's findings. check: quick_check, or integrity_check, which also verifies indexes.
 
-    table: this one alone, with its indexes.
+    table: check only this table and its indexes.
     """
     try:
         for (said,) in connection.execute(
@@ -96,7 +92,7 @@ def unlike_digest(
     newest: int,
     after_chunk: Callable[[], None] = lambda: None,
 ) -> Iterator[str]:
-    """The newest rows that are not what they were when they were stored. newest: how many bytes of them.
+    """Yield a sentence for each recent row that does not match its digest. newest: bytes to check.
 
     after_chunk: called between short reads.
     """
@@ -145,7 +141,7 @@ def _is_digest(content: object, digest: object, *, is_text: bool) -> bool:
 
 
 def read_ahead(path: Path, size: int, progress: Progress) -> None:
-    """Read the file from end to end: SQLite would wait for each page by itself, ten times as long."""
+    """Read the whole file into the page cache: SQLite's page-by-page reads take ten times as long."""
     buffer, done = bytearray(_READ_BYTES), 0
     with bytes_of(path) as file:
         while count := file.readinto(buffer):

@@ -81,7 +81,7 @@ def report_request_error(data_folder: Path, request: str, error: Exception) -> N
 
 
 class InternalError(YakujoError):
-    """A command has met a bug, and has reported it to the node."""
+    """A command hit a bug, and has reported it to the node."""
 
 
 @contextmanager

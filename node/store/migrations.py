@@ -1,11 +1,8 @@
-"""Changes of the store's tables: what an earlier release wrote is changed when it is opened for writing.
+"""Schema migrations, applied in one transaction when an earlier release's store is opened for writing.
 
-    room_for(connection, version)      how many bytes that needs on the disk
-    migrate(connection, path, version) does it, in one transaction: a kill leaves the store as it was
-
-To change the tables, change schema.sql, and add to MIGRATIONS the step that makes the same of a store that is
-there; tests/store/test_released.py compares the two. Only add: tables, indexes, and columns behind the
-others, each with a DEFAULT. `yakujo restore` then also reads what a damaged store has of the time before.
+To change the tables, edit schema.sql and add a step to MIGRATIONS that gives an existing store the same
+schema; tests/store/test_released.py compares the two. Only add tables, indexes, and trailing columns with a
+DEFAULT, so that `yakujo restore` can still read a damaged store of an earlier version.
 """
 
 import sqlite3
@@ -23,23 +20,23 @@ from node.base.systemd import notify
 from node.store.seal import wal_of
 
 FIRST_VERSION = 7  # that of the first release
-ROOM_BYTES = 16 * 2**20  # for what is small
-ROOM_TIMES = 3  # what is written stands in the log, then in the file, on pages that are not all full
+ROOM_BYTES = 16 * 2**20  # the allowance for small changes
+ROOM_TIMES = 3  # data goes to the log and then the file, on partly filled pages
 TELL_SECONDS = 10.0
 ROWS_AT_ONCE = 5_000  # that one statement changes
 _REFERENCE_BYTES = 300
-_SILENT_SECONDS_MAX = 60  # that systemd is asked to wait for the next word
+_SILENT_SECONDS_MAX = 60  # the timeout extension requested from systemd
 
 log = structlog.get_logger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
 class Migration:
-    """A step from one version of the tables to the next.
+    """A step from one schema version of the store to the next.
 
-    change: makes it, in a transaction that it cannot end: by `execute`, not by `executescript`.
-        Many rows are changed some thousand at a time: SQLite keeps in memory what one statement changes.
-    bytes_written: about how many bytes it writes: new rows and indexes, and rows that it changes.
+    change: applies the step inside a transaction, with `execute` and never `executescript`. It should change
+    a few thousand rows at a time, as SQLite holds a statement's changes in memory. bytes_written: estimates
+    the bytes of new and changed rows and indexes.
     """
 
     change: Callable[[sqlite3.Connection], None]
@@ -53,7 +50,7 @@ def _bytes_of_digests(connection: sqlite3.Connection) -> int:
 
 
 def _shorten_references(connection: sqlite3.Connection) -> None:
-    """Have references found by the aliases of formats with 16 characters, as new ones are."""
+    """Index existing references by their 16-character aliases."""
     connection.create_function("digest_of", 1, digest_of, deterministic=True)
     last: str | None = ""
     while last is not None:
@@ -71,7 +68,7 @@ def _shorten_references(connection: sqlite3.Connection) -> None:
 
 
 def _name_parts(connection: sqlite3.Connection) -> None:
-    """Parts of messages have references; those that wait since before have none, and are found by number."""
+    """Add references to message parts. Existing parts have none, and are found by number."""
     connection.execute("ALTER TABLE part ADD COLUMN reference TEXT NOT NULL DEFAULT ''")
     connection.execute("ALTER TABLE part ADD COLUMN awaits_head INTEGER NOT NULL DEFAULT 0")
 
@@ -83,7 +80,7 @@ def _bytes_of_allocations(connection: sqlite3.Connection) -> int:
 
 
 def _name_allocations(connection: sqlite3.Connection) -> None:
-    """Have the funds of a split found by their own references, as those of new ones are."""
+    """Index existing allocations by their funds' own references."""
     connection.create_function("digest_of", 1, digest_of, deterministic=True)
     (last,) = connection.execute("SELECT COALESCE(MAX(position), -1) FROM said").fetchone()
     for first in range(0, last + 1, ROWS_AT_ONCE):
@@ -102,7 +99,7 @@ def _name_allocations(connection: sqlite3.Connection) -> None:
 
 
 def _keep_refusals(connection: sqlite3.Connection) -> None:
-    """Refusals are listed from here on; earlier ones are found by `yakujo trace` alone."""
+    """Add the table of rejections. Earlier ones are found only by `yakujo trace`."""
     connection.execute(
         "CREATE TABLE refused (id TEXT PRIMARY KEY, client TEXT NOT NULL, source TEXT NOT NULL,"
         " reference TEXT NOT NULL, problems TEXT NOT NULL, text TEXT NOT NULL, at INTEGER NOT NULL) STRICT"
@@ -111,7 +108,7 @@ def _keep_refusals(connection: sqlite3.Connection) -> None:
 
 
 def _seal_days(connection: sqlite3.Connection) -> None:
-    """Old days may lie in files of their own."""
+    """Add support for archived days in separate files."""
     for table in ("raw", "delivery"):
         connection.execute(f"ALTER TABLE {table} ADD COLUMN sealed_key BLOB DEFAULT NULL")
     connection.execute(
@@ -123,13 +120,13 @@ def _seal_days(connection: sqlite3.Connection) -> None:
 
 
 def _bytes_of_fates(connection: sqlite3.Connection) -> int:
-    """Each row is written anew."""
+    """Estimate the bytes needed to rewrite every row of `submission`."""
     (rows,) = connection.execute("SELECT COUNT(*) FROM submission").fetchone()
     return int(rows) * _REFERENCE_BYTES
 
 
 def _make_settlement(connection: sqlite3.Connection) -> None:
-    """Custodians are instructed from here on."""
+    """Add the tables of settlement instructions."""
     connection.execute(
         "CREATE TABLE instruction (reference TEXT PRIMARY KEY, institution TEXT NOT NULL,"
         " trade TEXT NOT NULL, account TEXT NOT NULL, number INTEGER NOT NULL, position INTEGER NOT NULL,"
@@ -164,7 +161,7 @@ def _make_settlement(connection: sqlite3.Connection) -> None:
 
 
 def _note_fates(connection: sqlite3.Connection) -> None:
-    """What became of each message is written down; in a whole store, what is not under way was dealt with."""
+    """Record each message's state. In an intact store, all that are not pending have been handled."""
     connection.execute("ALTER TABLE submission ADD COLUMN fate TEXT NOT NULL DEFAULT ''")
     connection.execute("ALTER TABLE submission ADD COLUMN reference TEXT NOT NULL DEFAULT ''")
     connection.execute("CREATE INDEX submission_reference ON submission (reference) WHERE reference <> ''")
@@ -197,7 +194,7 @@ def _note_fates(connection: sqlite3.Connection) -> None:
 
 
 def _make_casework(connection: sqlite3.Connection) -> None:
-    """Make the tables of what people do about trades."""
+    """Add the tables of trade notes and user actions."""
     connection.execute(
         "CREATE TABLE word (position INTEGER PRIMARY KEY, institution TEXT NOT NULL, id TEXT NOT NULL,"
         " broker TEXT NOT NULL, investor TEXT NOT NULL, key_id BLOB NOT NULL, trade TEXT NOT NULL,"
@@ -222,7 +219,7 @@ def _make_casework(connection: sqlite3.Connection) -> None:
 
 
 def _have_two_under_way(connection: sqlite3.Connection) -> None:
-    """A second block may be under way."""
+    """Add the table for a second unconfirmed block."""
     connection.execute(
         "CREATE TABLE second_flight (one INTEGER PRIMARY KEY CHECK (one = 1), seq INTEGER NOT NULL,"
         " ids TEXT NOT NULL, block BLOB NOT NULL) STRICT"
@@ -230,7 +227,7 @@ def _have_two_under_way(connection: sqlite3.Connection) -> None:
 
 
 def _find_consents(connection: sqlite3.Connection) -> None:
-    """Words that consent to a part of a change are found by the change."""
+    """Index the messages that consent to part of a change, by that change."""
     connection.execute(
         "CREATE INDEX submission_change ON submission (json_extract(echo, '$.\"@change\"'))"
         " WHERE fate = 'recorded'"
@@ -238,7 +235,7 @@ def _find_consents(connection: sqlite3.Connection) -> None:
 
 
 def _find_attestations(connection: sqlite3.Connection) -> None:
-    """Attestations are found behind all that waits before them."""
+    """Index the attestations in the outbox."""
     connection.execute("CREATE INDEX outbox_attestation ON outbox (id) WHERE kind = 'attestation'")
 
 
@@ -281,14 +278,14 @@ SCHEMA_VERSION = FIRST_VERSION + len(MIGRATIONS)  # PRAGMA user_version of what 
 
 
 def room_for(connection: sqlite3.Connection, version: int) -> int:
-    """How many bytes must be free on the disk to change a store of an earlier version."""
-    # A change that was killed has left its log behind, which counts for nothing and takes room.
+    """Return how many bytes of free disk space the migration from schema `version` needs."""
+    # A killed migration leaves an uncommitted log that takes up space.
     connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
     return ROOM_BYTES + ROOM_TIMES * sum(step.bytes_written(connection) for step in _steps(version))
 
 
 def migrate(connection: sqlite3.Connection, path: Path, version: int) -> None:
-    """Change a store of an earlier version for this release. Raises sqlite3.Error: then it is as it was."""
+    """Migrate a store from schema `version` to this release's. On sqlite3.Error it stays unchanged."""
     began = time.monotonic()
     log.info("the store is changed for this release", version=version, to=SCHEMA_VERSION)
     with _telling(path, began):
@@ -315,13 +312,13 @@ def _steps(version: int) -> tuple[Migration, ...]:
 
 
 def _keep_transaction(action: int, *_: str | None) -> int:
-    """Refuse to a step what would end the transaction half-way, as `executescript` does unasked."""
+    """Deny statements that would end the transaction early, as `executescript` does implicitly."""
     return sqlite3.SQLITE_DENY if action == sqlite3.SQLITE_TRANSACTION else sqlite3.SQLITE_OK
 
 
 @contextmanager
 def _telling(path: Path, began: float) -> Iterator[None]:
-    """Tell the log how far it is, and systemd that the node has not hung."""
+    """Log the migration's progress, and keep systemd from timing out."""
     ended = threading.Event()
 
     def tell() -> None:

@@ -13,7 +13,7 @@ _REPLACES = "instr(submission, '\"replaces\":') > 0"  # in canonical JSON, quote
 def insert(connection: sqlite3.Connection, outcome: AnyOutcome, text: bytes) -> None:
     """Store an outcome. text: its canonical bytes."""
     of_trade = (outcome.trade, outcome.status.value) if isinstance(outcome, Result) else (None, None)
-    # A member may have taken its id for another, in what it says of a destroyed day.
+    # A member's statement about a destroyed day may already have used this id.
     query = "INSERT INTO outcome VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING"
     connection.execute(query, (outcome.id, outcome.position, outcome.kind, *of_trade, text.decode()))
 

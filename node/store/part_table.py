@@ -1,4 +1,4 @@
-"""Writes and queries the table `part`: parts of a split message, held until all have arrived."""
+"""Writes and queries the table `part`: parts of a multi-part message, held until all have arrived."""
 
 import hashlib
 import json
@@ -11,14 +11,14 @@ from node.store.store import each
 PARTS_MAX = 1_000
 
 Group = tuple[str, str, str]
-"""What all parts of a message have alike: the client, the mapping that reads them, and their common name."""
+"""The key shared by all parts of a message: client, mapping and common name."""
 
 
 @dataclass(frozen=True, slots=True)
 class PartPlace:
-    """Where a part belongs.
+    """The position of one part within a client's multi-part message.
 
-    key: what all parts of a message share. number: 0 for the head. total: of the parts beside the head.
+    key: shared by all its parts. number: 0 for the head. total: the number of parts, without the head.
     """
 
     client: str
@@ -29,15 +29,15 @@ class PartPlace:
 
     @property
     def group(self) -> Group:
-        """What it has in common with the others."""
+        """The client, mapping and key that all parts of the message share."""
         return self.client, self.mapping, self.key
 
 
 @dataclass(frozen=True, slots=True)
 class HeldPart:
-    """A part in the store: message `item` of raw message `raw`, whose digest is this.
+    """A stored part of an incomplete multi-part message: message `item` of arrival `raw`.
 
-    reference: what it calls itself; empty where it does not.
+    reference: the part's own reference, or empty. digest: of the arrival.
     """
 
     number: int
@@ -49,7 +49,7 @@ class HeldPart:
 
 
 def hold(connection: sqlite3.Connection, place: PartPlace, raw: int, item: int, reference: str) -> None:
-    """Keep a part. One that is sent again takes its place."""
+    """Store a part of a multi-part message, replacing an earlier one with the same number."""
     connection.execute(
         "INSERT OR REPLACE INTO part VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
         (*place.group, place.number, place.total, raw, item, reference, awaits_head(connection, place.group)),
@@ -57,18 +57,18 @@ def hold(connection: sqlite3.Connection, place: PartPlace, raw: int, item: int, 
 
 
 def refuse_head(connection: sqlite3.Connection, group: Group) -> None:
-    """The message about the block was wrong: the others wait for a right one, and are no trade without it."""
+    """Record that a message's block-level part was rejected, so its other parts wait for a valid one."""
     connection.execute("UPDATE part SET awaits_head = 1 WHERE client = ? AND mapping = ? AND key = ?", group)
 
 
 def awaits_head(connection: sqlite3.Connection, group: Group) -> bool:
-    """Whether the message about the block has come and was refused."""
+    """Return whether a multi-part message's block-level part was rejected and must be sent again."""
     query = "SELECT MAX(awaits_head) FROM part WHERE client = ? AND mapping = ? AND key = ?"
     return bool(connection.execute(query, group).fetchone()[0])
 
 
 def held_of(connection: sqlite3.Connection, group: Group, number: int | None = None) -> list[HeldPart]:
-    """The parts of a message that are held, the head first; with a number, that one alone."""
+    """Return the stored parts of a message, head first; only part `number` if that is given."""
     query = (
         "SELECT number, total, raw, item, reference, digest FROM part JOIN raw ON raw.id = part.raw"
         " WHERE part.client = ? AND mapping = ? AND key = ? AND number BETWEEN ? AND ? ORDER BY number"
@@ -78,27 +78,27 @@ def held_of(connection: sqlite3.Connection, group: Group, number: int | None = N
 
 
 def held_at(connection: sqlite3.Connection, raw: int, item: int) -> tuple[Group, int] | None:
-    """Where message `item` of a raw message is held, and under which number; None where it is not."""
+    """Return group and part number of message `item` of arrival `raw`; None if it is not held."""
     query = "SELECT client, mapping, key, number FROM part WHERE raw = ? AND item = ?"
     row = connection.execute(query, (raw, item)).fetchone()
     return None if row is None else ((row[0], row[1], row[2]), row[3])
 
 
 def is_whole(connection: sqlite3.Connection, group: Group) -> bool:
-    """Whether all parts of a message have come; the head alone does not say how many there are."""
+    """Return whether all parts of a message have arrived. The head alone does not give the total."""
     query = "SELECT COUNT(*), MAX(total) FROM part WHERE client = ? AND mapping = ? AND key = ?"
     count, total = connection.execute(query, group).fetchone()
     return bool(total) and count > total
 
 
 def groups_with(connection: sqlite3.Connection, client: str, name: str) -> list[Group]:
-    """The messages of a client of which a part, or all of them together, go by a name."""
+    """Return a client's incomplete messages whose common key, or a part's reference, is `name`."""
     query = "SELECT DISTINCT client, mapping, key FROM part WHERE client = ? AND ? IN (reference, key)"
     return [(row[0], row[1], row[2]) for row in each(connection, query, client, name)]
 
 
 def waiting_since(connection: sqlite3.Connection) -> list[tuple[Group, int]]:
-    """All messages of which parts are held, and when the last of these came, in microseconds since 1970."""
+    """Return each incomplete message with its latest part's arrival time, in microseconds since 1970."""
     query = (
         "SELECT part.client, mapping, key, MAX(received) FROM part JOIN raw ON raw.id = part.raw"
         " GROUP BY part.client, mapping, key"
@@ -107,7 +107,7 @@ def waiting_since(connection: sqlite3.Connection) -> list[tuple[Group, int]]:
 
 
 def drop(connection: sqlite3.Connection, group: Group, numbers: Collection[int]) -> None:
-    """Hold these parts of a message no longer."""
+    """Delete the stored parts of a message that have these numbers."""
     connection.execute(
         "DELETE FROM part WHERE client = ? AND mapping = ? AND key = ?"
         " AND number IN (SELECT value FROM json_each(?))",
@@ -116,13 +116,13 @@ def drop(connection: sqlite3.Connection, group: Group, numbers: Collection[int])
 
 
 def drop_arrival(connection: sqlite3.Connection, raw: int, items: Collection[int]) -> None:
-    """Hold these messages of an arrival no longer."""
+    """Delete the stored parts that are these messages of arrival `raw`."""
     query = "DELETE FROM part WHERE raw = ? AND item IN (SELECT value FROM json_each(?))"
     connection.execute(query, (raw, json.dumps(list(items))))
 
 
 def is_held(connection: sqlite3.Connection, raw: int) -> bool:
-    """Whether a part of this raw message is held."""
+    """Return whether any message of arrival `raw` is held as part of an incomplete message."""
     return connection.execute("SELECT 1 FROM part WHERE raw = ? LIMIT 1", (raw,)).fetchone() is not None
 
 

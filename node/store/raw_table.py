@@ -15,14 +15,14 @@ from node.store.store import OneStatement, each
 BATCH_MAX = 64
 BATCH_BYTES_MAX = 250_000
 LOOKED_THROUGH_MAX = 1_000  # of the last arrivals, for the name under which a file was sent again
-# An arrival whose bytes are lost is kept without any: what follows from it still belongs together.
+# An arrival whose bytes are lost is stored empty, so that its messages stay grouped.
 NOTHING = hashlib.sha256(b"").hexdigest()
 _ANY_ARRIVAL = 2**63 - 1
 
 
 @dataclass(frozen=True, slots=True)
 class StoredArrival:
-    """A stored arrival."""
+    """A file or message as a client sent it, with its number in the store and its digest."""
 
     id: int
     client: str
@@ -104,7 +104,7 @@ def delete_destroyed(connection: sqlite3.Connection) -> None:
 
 
 def next_messages(connection: sqlite3.Connection, clients: list[str]) -> list[StoredArrival]:
-    """The next messages, no more than fit well into memory together."""
+    """Return the next batch of unread arrivals from these clients, limited in count and size."""
     query = (
         "SELECT id, client, digest, bytes FROM raw WHERE state = 'stored'"
         " AND +client IN (SELECT value FROM json_each(?)) ORDER BY id LIMIT ?"
@@ -120,7 +120,7 @@ def next_messages(connection: sqlite3.Connection, clients: list[str]) -> list[St
 
 
 def last_raw(connection: sqlite3.Connection) -> int:
-    """The number of the last arrival."""
+    """Return the number of the latest arrival; 0 if there is none."""
     return int(connection.execute("SELECT COALESCE(MAX(id), 0) FROM raw").fetchone()[0])
 
 
@@ -133,7 +133,7 @@ def is_unread(
 
 
 def unserved(connection: sqlite3.Connection, clients: list[str]) -> list[tuple[str, int]]:
-    """How many arrivals wait of each client that is not among these."""
+    """Return the number of unread arrivals of each client that is not in `clients`."""
     return each(
         connection,
         "SELECT client, COUNT(*) FROM raw WHERE state = 'stored'"

@@ -1,9 +1,4 @@
-"""Connections to a store that are kept for the next question: to open one takes as long as many a question.
-
-    with readers.moment() as connection: ...        sees the store as it is now
-
-Readers are closed once nobody asks any more.
-"""
+"""A pool of read-only store connections: opening one takes as long as many queries do."""
 
 import sqlite3
 import time
@@ -15,11 +10,11 @@ from typing import NamedTuple
 from node.store.sealed_days import read_store
 
 KEPT_MAX = 4  # each may keep 2 MB of the file in memory
-KEPT_SECONDS = 30.0  # what a question may have left open holds back the store's log no longer
+KEPT_SECONDS = 30.0  # limits how long a leftover cursor can block WAL checkpoints
 
 
 class _Kept(NamedTuple):
-    """A connection that nobody uses. file: which file it is one to. until: when it is to be closed."""
+    """An idle connection. file: the device and inode that it has open. until: when to close it."""
 
     connection: sqlite3.Connection
     file: tuple[int, int]
@@ -27,20 +22,20 @@ class _Kept(NamedTuple):
 
 
 class Readers:
-    """Lends connections to any thread, each to one question at a time."""
+    """A pool of read-only store connections, each lent to one query at a time in any thread."""
 
     def __init__(self, store: Path) -> None:
         self._store = store
         self._kept: list[_Kept] = []
 
     def close(self) -> None:
-        """Close those that nobody uses."""
+        """Close the idle connections."""
         while self._kept:
             self._kept.pop().connection.close()
 
     @contextmanager
     def moment(self) -> Iterator[sqlite3.Connection]:
-        """One that sees the store as it is now. Raises as read_store does."""
+        """Lend a connection with a consistent snapshot of the store. Raises as read_store does."""
         kept = self._taken()
         try:
             kept.connection.execute("BEGIN")
@@ -56,7 +51,7 @@ class Readers:
             kept.connection.close()
 
     def _taken(self) -> _Kept:
-        """One that was kept, where it is still to the same file; else a new one."""
+        """Return an idle connection if it still points to the same file, else a new one."""
         with suppress(IndexError):
             while True:
                 kept = self._kept.pop()

@@ -13,7 +13,10 @@ _WITH_REFERENCE = "position IN (SELECT position FROM reference WHERE reference =
 
 
 class SaidRow(NamedTuple):
-    """A row of `said`. With a fault the submission does not count, and sender and source are empty."""
+    """A decrypted submission in the table `said`.
+
+    If `fault` is set it is invalid, without sender or source.
+    """
 
     position: int
     sender: str

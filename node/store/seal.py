@@ -1,9 +1,7 @@
-"""The seal of a store that was closed in order: what its file must be, to the bit, when it is opened again.
+"""The store's seal: a checksum written on a clean close and verified at the next open.
 
-    write_seal(store, version)  when nobody writes any more      break_seal(store)  before the first write
-
-A store with a seal has not been written since: whatever differs is damage, or another program's doing. One
-without a seal was not closed in order, and is looked over instead (node.store.integrity).
+The seal is removed before the first write, so any difference means damage or another program's write. A store
+without a seal was not closed cleanly, and its contents are checked instead (node.store.integrity).
 """
 
 import hashlib
@@ -18,18 +16,18 @@ from node.base.private_file import write_private
 from node.store.connections import bytes_of
 
 # Reading takes about 1 s per GB on a plain cloud disk, the digest less. Up to 8 GiB a node so starts within
-# its 10 s and stops within the 90 s that systemd grants; of what is larger the seal leaves out the middle,
-# which holds the oldest, and the nightly scrub reads that.
+# its 10 s and stops within the 90 s that systemd grants; in a larger store the seal omits the middle, the
+# oldest data, which the nightly scrub reads.
 SEALED_BYTES_MAX = 8 * 2**30
 _HEAD_BYTES = 2**20  # the first pages hold the schema and the roots of all tables
 _READ_BYTES = 2**20
 
 Progress = Callable[[int, int], None]
-"""Told while a file is read: bytes done, bytes in all. Called from the thread that reads."""
+"""A callback that receives bytes done and total bytes, in the thread that reads a file."""
 
 
 class Seal(BaseModel):
-    """What a store was when it was closed. size: bytes. unread: from, to: bytes that `sha256` leaves out."""
+    """The size and checksum of a cleanly closed store. unread: the byte range that `sha256` omits."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", strict=True)
 
@@ -40,16 +38,16 @@ class Seal(BaseModel):
 
 
 def no_progress(done: int, total: int) -> None:
-    """Tell nobody."""
+    """Ignore a progress report; the default progress callback."""
 
 
 def seal_of(store: Path) -> Path:
-    """Where the seal of a store lies."""
+    """Return the path of the file that holds a store's checksum."""
     return store.with_name(f"{store.name}.seal")
 
 
 def write_seal(store: Path, schema_version: int, progress: Progress = no_progress) -> None:
-    """Seal a store that no connection writes to; on disk when this returns. Raises OSError."""
+    """Write and sync the checksum file of a store that nobody is writing to. Raises OSError."""
     log = wal_of(store)
     if log.exists():  # somebody still reads: the log is empty, and must not come back after a power cut
         with bytes_of(store, log) as file:
@@ -65,7 +63,7 @@ def write_seal(store: Path, schema_version: int, progress: Progress = no_progres
 
 
 def read_seal(store: Path) -> Seal | None:
-    """The seal of a store; None where there is none, or it is damaged itself and so proves nothing."""
+    """Read a store's checksum file; None if it is missing or itself damaged."""
     try:
         body, own, end = seal_of(store).read_bytes().split(b"\n")
         if end or own != _own_digest(body):
@@ -76,7 +74,7 @@ def read_seal(store: Path) -> Seal | None:
 
 
 def fault_under(seal: Seal, store: Path, progress: Progress = no_progress) -> str | None:
-    """How a store differs from what its seal says; None where it does not. Raises OSError."""
+    """Describe how a store differs from its recorded checksum; None if it matches. Raises OSError."""
     size = store.stat().st_size
     if size != seal.size:
         return f"it had {seal.size} bytes when it was closed, and has {size}"
@@ -89,14 +87,14 @@ def fault_under(seal: Seal, store: Path, progress: Progress = no_progress) -> st
 
 
 def break_seal(store: Path) -> None:
-    """Remove the seal, for good when this returns: from now on the store may be written."""
+    """Durably delete a store's checksum file, which must happen before the store is written."""
     if seal_of(store).exists():
         seal_of(store).unlink()
         sync(store.parent)
 
 
 def wal_of(store: Path) -> Path:
-    """Where SQLite keeps the log of a store."""
+    """Return the path of a store's SQLite write-ahead log."""
     return store.with_name(f"{store.name}-wal")
 
 
@@ -117,5 +115,5 @@ def _digest(path: Path, size: int, unread: tuple[int, int], progress: Progress) 
 
 
 def _own_digest(body: bytes) -> bytes:
-    """Tells a seal that is damaged from a store that is."""
+    """Return the seal's own checksum, which tells a damaged seal from a damaged store."""
     return hashlib.sha256(b"yakujo seal\n" + body).hexdigest().encode()

@@ -1,12 +1,8 @@
-"""Old days whose messages and ledger blocks lie in files of their own: read as if the store still had them.
+"""Archived days: old messages and ledger blocks in separate files, read as if still in the store.
 
-    read_store(path)                    a connection to which raw, delivery and archive look whole
-    SealedDays(connection).content()    one message or block, for the connection that writes
-
-A sealed file is an SQLite file that nobody writes any more. Each message in it has a key of its own, which
-the store keeps in the message's row: where the row is deleted, because an institution has destroyed the day,
-nobody can read the message in any copy of the file. What ledger blocks say is encrypted anyway, and they have
-one key. node.backup.sealing_days makes the files.
+A day's file is an immutable SQLite database, written by node.backup.sealing_days. Each message in it is
+encrypted with its own key, stored in the message's row in the store. When an institution destroys the day,
+the row is deleted and no copy of the file can be read. Blocks are already encrypted, and share one key.
 """
 
 import hashlib
@@ -28,7 +24,7 @@ NUMBERS = {"raw": "id", "delivery": "number", BLOCKS: "sequence"}
 CONTENTS = {"raw": "bytes", "delivery": "bytes", BLOCKS: "block"}
 _READ_BYTES = 2**20
 
-# What tells in the store that a content lies in a file, and gets it from there.
+# SQL that detects archived content and fetches it from the day's file.
 _IN_FILE = {
     "raw": "sealed_key IS NOT NULL THEN in_sealed_day('raw', id, sealed_key)",
     "delivery": "sealed_key IS NOT NULL THEN in_sealed_day('delivery', number, sealed_key)",
@@ -37,12 +33,12 @@ _IN_FILE = {
 
 
 class SealedDayError(StoreError):
-    """A sealed file cannot be read, or is not what was written; the text names it."""
+    """An archived day's file is unreadable or has been altered. The message names the file."""
 
 
 @dataclass(frozen=True, slots=True)
 class SealedDay:
-    """A file. key: of its ledger blocks. upto: the last number of each table that belongs to the day."""
+    """The record of one archived day's file. key: encrypts its blocks. upto: its last row in each table."""
 
     day: str
     file: str
@@ -53,16 +49,16 @@ class SealedDay:
 
 
 def read_store(path: Path) -> sqlite3.Connection:
-    """A connection that only reads, whether the node runs or not. Raises StoreError if there is no store.
+    """Open the store read-only, with archived days included, whether or not the node runs.
 
-    Where a sealed file is needed and cannot be read, the query raises sqlite3.OperationalError;
-    `node.store.connections.failure_of` has the SealedDayError behind it.
+    Raises StoreError if there is no store. A query that needs an unreadable day's file raises
+    sqlite3.OperationalError; `node.store.connections.failure_of` returns the SealedDayError behind it.
     """
     connection = connect_for_reading(path)
     days = SealedDays(connection)
     connection.beside = days.close
     connection.create_function("in_sealed_day", 3, days.for_query)
-    for kind in KINDS:  # whoever reads finds a view in the place of the table
+    for kind in KINDS:  # a view shadows each table
         names = [row[0] for row in connection.execute("SELECT name FROM pragma_table_info(?)", (kind,))]
         whole = f"CASE WHEN {_IN_FILE[kind]} ELSE {CONTENTS[kind]} END AS {CONTENTS[kind]}"
         columns = (whole if name == CONTENTS[kind] else name for name in names)
@@ -71,7 +67,7 @@ def read_store(path: Path) -> sqlite3.Connection:
 
 
 class SealedDays:
-    """Reads the sealed files that a store knows. Holds the last one open until it is closed."""
+    """A reader of the files of a store's archived days. Keeps the last one open until it is closed."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
@@ -85,14 +81,14 @@ class SealedDays:
             self._open = None
 
     def content(self, kind: str, number: int, key: bytes | None = None) -> bytes:
-        """What the row of a table had. key: of a message. Raises SealedDayError."""
+        """Return the archived bytes of a row of table `kind`. key: a message's. Raises SealedDayError."""
         day = self._day_of(kind, number)
         if day is None:
             return b""  # a block that was empty when it came
         return self.content_in(day, kind, number, key or day.key) or b""
 
     def content_in(self, day: SealedDay, kind: str, number: int, key: bytes) -> bytes | None:
-        """The same from the file of a day; None where it has none of this number. Raises SealedDayError."""
+        """Return a row's bytes from one day's file; None if it has no such row. Raises SealedDayError."""
         path = self.path_of(day)
         try:
             query = f"SELECT box FROM {kind} WHERE number = ?"  # noqa: S608 - one of KINDS
@@ -104,7 +100,7 @@ class SealedDays:
             raise _changed(day, path) from error
 
     def for_query(self, kind: str, number: int, key: bytes | None) -> bytes:
-        """The same for SQLite, which tells nobody why a function has failed."""
+        """Return a row's archived bytes as an SQL function, recording errors that SQLite would hide."""
         try:
             return self.content(kind, number, key)
         except SealedDayError as error:
@@ -112,7 +108,7 @@ class SealedDays:
             raise
 
     def all(self) -> list[SealedDay]:
-        """Every day that has a file, in order."""
+        """Return all archived days, oldest first."""
         rows = self._connection.execute(
             "SELECT day, file, digest, size, key, raws, deliveries, blocks FROM sealed_day ORDER BY day"
         ).fetchall()
@@ -122,18 +118,18 @@ class SealedDays:
         ]
 
     def path_of(self, day: SealedDay) -> Path:
-        """Where the file of a day is to lie."""
+        """Return the expected path of an archived day's file."""
         row = self._connection.execute("SELECT value FROM setting WHERE name = ?", (FOLDER,)).fetchone()
         return Path(row[0] if row is not None else "") / day.file
 
     def faults(self, pause: Callable[[], None] = lambda: None) -> Iterator[tuple[str, str]]:
-        """Read every file whole: each day with whose file something is wrong, and what, in a sentence."""
+        """Verify every day's file against its digest, and yield the day and problem of each bad one."""
         for day in self.all():
             if fault := self.fault(day, pause):
                 yield day.day, fault
 
     def fault(self, day: SealedDay, pause: Callable[[], None] = lambda: None) -> str | None:
-        """What is wrong with the file of a day, which is read whole."""
+        """Verify one day's file against its digest; return the problem, or None."""
         path = self.path_of(day)
         try:
             return None if digest_of(path, pause) == day.digest else str(_changed(day, path))
@@ -141,7 +137,7 @@ class SealedDays:
             return str(_missing(day, path, error.strerror or str(error)))
 
     def fault_at_sight(self, day: SealedDay) -> str | None:
-        """What is wrong with the file of a day, as far as that is seen without reading it."""
+        """Check only the presence and size of a day's file; return the problem, or None."""
         path = self.path_of(day)
         try:
             return None if path.stat().st_size == day.size else str(_changed(day, path))
@@ -167,12 +163,12 @@ class SealedDays:
 
 
 def name_of(kind: str, number: int) -> str:
-    """What a box in a sealed file is bound to."""
+    """Return the name to which an archived row's ciphertext is bound."""
     return f"{kind} {number}"
 
 
 def digest_of(path: Path, pause: Callable[[], None] = lambda: None) -> bytes:
-    """SHA-256 of a file. Raises OSError."""
+    """Return the SHA-256 of a file, calling `pause` after each chunk. Raises OSError."""
     found = hashlib.sha256()
     with path.open("rb") as file:
         while piece := file.read(_READ_BYTES):

@@ -1,9 +1,8 @@
-"""SQLite's write-ahead log, read without SQLite, which passes over all that follows a broken frame, silently.
+"""A parser of SQLite's write-ahead log (WAL). SQLite itself silently ignores all after a broken frame.
 
-A frame that was not yet on disk when the power failed looks just like one that has rotted. Only the last
-transaction can be of the first kind, since every one is on disk before the next begins: a broken frame in an
-earlier one is damage, and what follows it was acknowledged. Layout: https://www.sqlite.org/fileformat2.html,
-section 4.
+A frame torn by a power failure looks like a corrupted one. Only the last transaction can be torn, as each is
+synced before the next begins, so a broken frame in an earlier one means that acknowledged data is damaged.
+Layout: https://www.sqlite.org/fileformat2.html, section 4.
 """
 
 import struct
@@ -21,9 +20,9 @@ Sums = tuple[int, int]
 
 @dataclass(frozen=True, slots=True)
 class Frame:
-    """A page as a transaction left it. commit: pages of the whole store after it, 0 within a transaction.
+    """One page in SQLite's write-ahead log. commit: the store's page count on a commit frame, else 0.
 
-    offset: of the page's bytes in the log. is_whole: as it was written, by its sum and the one before.
+    offset: of the page's bytes in the log. is_whole: its checksum is valid.
     """
 
     page: int
@@ -34,9 +33,9 @@ class Frame:
 
 @dataclass(frozen=True, slots=True)
 class Log:
-    """The frames since the log was last begun anew, up to the last that ends a transaction.
+    """The frames of SQLite's write-ahead log, from its last reset to its last commit frame.
 
-    goes_on: whether another transaction was begun behind it; only looked for where that proves damage.
+    goes_on: whether another transaction follows; determined only where that would prove damage.
     """
 
     has_whole_head: bool
@@ -45,7 +44,7 @@ class Log:
 
     @property
     def is_damaged(self) -> bool:
-        """Whether SQLite would pass over transactions that were committed."""
+        """Whether SQLite would ignore committed transactions in this log."""
         if not self.has_whole_head:
             return bool(self.frames) or self.goes_on
         broken = next((n for n, frame in enumerate(self.frames) if not frame.is_whole), None)
@@ -55,7 +54,7 @@ class Log:
         return self.goes_on or any(frame.is_whole for frame in self.frames[end + 1 :])
 
     def committed(self) -> tuple[Frame, ...]:
-        """What belongs to the store: up to the last commit that SQLite takes; all of a damaged log."""
+        """Return the frames up to the last commit that SQLite accepts, or all frames of a damaged log."""
         frames = self.frames
         if not self.is_damaged:
             broken = next((n for n, frame in enumerate(frames) if not frame.is_whole), len(frames))
@@ -65,10 +64,9 @@ class Log:
 
 
 def read_log(file: BinaryIO, page_size: int) -> Log | None:
-    """The log in a file, of a store with such pages; None where it holds nothing. Raises OSError.
+    """Parse an SQLite write-ahead log; None if it is empty. Raises OSError.
 
-    What was not committed is passed over unread: a large change that was killed leaves more than fits into
-    memory.
+    Uncommitted frames are not read: a large, killed transaction may leave more than fits into memory.
     """
     raw = _read(file, 0, _HEAD.size)
     if len(raw) < _HEAD.size:
@@ -107,10 +105,10 @@ def read_log(file: BinaryIO, page_size: int) -> Log | None:
 
 
 def _heads(file: BinaryIO, step: int, salts: Sums | None) -> tuple[list[tuple[int, ...]], Sums]:
-    """What is before each page, up to the last of this beginning, whose salts tell it from older ones behind.
+    """Return the frame headers since the log's last reset, which their salts identify.
 
-    salts: as a whole head has them, also where a node was killed before it wrote the first frame behind a new
-    head: what follows is then older, and in the store already. None for a broken head: most frames know them.
+    salts: from a valid log header, even if no frame has them yet: older frames are already in the store. None
+    if the header is broken: most frames' salts are then used.
     """
     starts = range(_HEAD.size, file.seek(0, SEEK_END) - step + 1, step)
     heads = [_FRAME_HEAD.unpack(_read(file, start, _FRAME_HEAD.size)) for start in starts]

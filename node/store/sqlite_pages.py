@@ -1,4 +1,4 @@
-"""The pages of an SQLite file and of the log beside it, read without SQLite, whatever state they are in.
+"""Reading the pages of a possibly damaged SQLite file and its write-ahead log, without SQLite.
 
 Layout: https://www.sqlite.org/fileformat2.html, sections 1.3 and 4.
 """
@@ -22,10 +22,10 @@ _HEAD = struct.Struct(">16sH6xI I I I 52xI4x")  # page size, change counter, pag
 
 
 class Pages:
-    """The pages of a store, by number from 1.
+    """A reader of a possibly damaged SQLite file's pages, numbered from 1.
 
-    has_head: whether the file begins as an SQLite file does. count: pages there are, damaged or not.
-    expected: pages that the store says it has. log_is_damaged: whether SQLite would pass over commits.
+    has_head: the file header is valid. count: the pages present, damaged or not. expected: the pages that the
+    header claims. log_is_damaged: SQLite would ignore commits in the write-ahead log.
     """
 
     def __init__(self, store: Path) -> None:
@@ -59,7 +59,7 @@ class Pages:
         self._opened.close()
 
     def page(self, number: int) -> bytes | None:
-        """A page as of the last commit; None where it is cut off, or the disk does not give it."""
+        """Return a page as of the last commit; None if it is cut off or unreadable."""
         newer = self._newer.get(number)
         at = (number - 1) * self.page_bytes if newer is None else newer
         file = self._file if newer is None or self._log is None else self._log
@@ -70,11 +70,11 @@ class Pages:
         return content if len(content) == self.page_bytes else None
 
     def missing(self) -> int:
-        """How many pages are cut off."""
+        """Return how many pages are cut off the end of the file."""
         return sum(number not in self._newer for number in range(self._in_file + 1, self.expected + 1))
 
     def free(self) -> Iterator[int]:
-        """Pages that were given back and may still hold what once was in them, as far as they can be told."""
+        """Yield the page numbers on the freelist, as far as it is readable. They may hold old rows."""
         head = self.page(1) or b""
         _, _, _, _, trunk, left, _ = _HEAD.unpack(head[: _HEAD.size].ljust(_HEAD.size, b"\x00"))
         seen: set[int] = set()

@@ -1,8 +1,4 @@
-"""Rows of an SQLite file, read page by page without SQLite: one that is damaged costs itself, not the rest.
-
-    leaves(pages, root)          the pages that hold a table's rows, and where some cannot be found
-    rows_in(pages, number)       the rows in such a page
-    index_entries(pages, root)   what an index says, as far as it can be read
+"""Reading an SQLite file's rows page by page without SQLite, so that damage loses only the pages hit.
 
 Layout: https://www.sqlite.org/fileformat2.html, sections 1.5, 1.6 and 2.
 """
@@ -25,12 +21,12 @@ _FLOAT, _ZERO, _ONE, _BLOB, _TEXT = 7, 8, 9, 12, 13
 
 
 class UnreadableError(ValueError):
-    """Bytes that are not what they should be."""
+    """The bytes of an SQLite page or record cannot be parsed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Leaf:
-    """A page with rows whose ids are above `after` and at most `upto`."""
+    """A page of an SQLite table, with the rows whose ids are above `after` and at most `upto`."""
 
     number: int
     after: int
@@ -39,7 +35,7 @@ class Leaf:
 
 @dataclass(frozen=True, slots=True)
 class Hole:
-    """Rows with such ids, if there are any, lie where no way leads."""
+    """A range of row ids, above `after` and up to `upto`, whose pages are unreachable in a damaged table."""
 
     after: int
     upto: int
@@ -47,14 +43,14 @@ class Hole:
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """A row as it is stored: where a column is the row's id, its value is None."""
+    """A row parsed directly from an SQLite page. A column that aliases the rowid has the value None."""
 
     id: int
     values: tuple[Value, ...]
 
 
 def leaves(pages: Pages, root: int) -> Iterator[Leaf | Hole]:
-    """The pages of a table in the order of its rows."""
+    """Yield a table's leaf pages in row order, and a Hole for each range that damage has cut off."""
     seen: set[int] = set()
     waiting = [Leaf(root, -ROWID_MAX - 1, ROWID_MAX)]
     while waiting:
@@ -91,12 +87,12 @@ def find_parentless_pages(pages: Pages) -> set[int]:
 
 
 def is_table_leaf(pages: Pages, number: int) -> bool:
-    """Whether a page says that it holds rows of a table."""
+    """Return whether a page's header marks it as a table leaf, which holds rows."""
     return _kind(pages, number) == _TABLE_LEAF
 
 
 def rows_in(pages: Pages, number: int) -> Iterator[Row | None]:
-    """The rows of a leaf; None for each that cannot be read."""
+    """Yield the rows of a leaf page, and None for each unreadable one."""
     page = pages.page(number) or b""
     for cell in _cells(page, number):
         try:
@@ -110,7 +106,7 @@ def rows_in(pages: Pages, number: int) -> Iterator[Row | None]:
 
 
 def index_entries(pages: Pages, root: int) -> Iterator[tuple[Value, ...]]:
-    """The entries of an index, in no order; the last value of each is the id of a row."""
+    """Yield the readable entries of an SQLite index, unordered. The last value of each is a rowid."""
     seen, waiting = set[int](), [root]
     largest = (pages.page_bytes - 12) * 64 // 255 - 23
     while waiting:
@@ -131,7 +127,7 @@ def index_entries(pages: Pages, root: int) -> Iterator[tuple[Value, ...]]:
 
 
 def decode_record(payload: bytes) -> tuple[Value, ...]:
-    """The values of a record. Raises UnreadableError, UnicodeDecodeError or IndexError."""
+    """Decode the values of an SQLite record. Raises UnreadableError, UnicodeDecodeError or IndexError."""
     end, at = varint(payload, 0)
     values: list[Value] = []
     begin = end
@@ -146,7 +142,7 @@ def decode_record(payload: bytes) -> tuple[Value, ...]:
 
 
 def varint(data: bytes, at: int) -> tuple[int, int]:
-    """An integer of 1 to 9 bytes, and where the next value begins. Raises IndexError."""
+    """Decode an SQLite varint of 1 to 9 bytes; return it and the next offset. Raises IndexError."""
     value = data[at]
     if not value & 0x80:
         return value, at + 1

@@ -1,11 +1,8 @@
-"""The store: one SQLite file, one thread that writes, one transaction for each batch of work.
+"""The store's writer: one SQLite file, one writing thread, one transaction per batch of jobs.
 
-    await store.write(job)      run job(connection) in the writer's transaction; on disk when this returns
-
-Jobs that wait together share a transaction and so an fsync (group commit). One that raises leaves nothing and
-spoils nothing. Readers of other processes see the last commit (WAL).
-The thread that writes is also the only one that brings the log into the file, between its transactions.
-How the file is opened and closed, and what is raised: node.store.file.
+Jobs that wait together share a transaction and an fsync (group commit). A job that raises is rolled back
+without affecting the others. Readers in other processes see the last commit (WAL). Only the writing thread
+checkpoints the log, between transactions. For opening, closing and errors, see node.store.file.
 """
 
 import asyncio
@@ -59,19 +56,19 @@ Result = TypeVar("Result")
 Job = Callable[[sqlite3.Connection], Result]
 
 Waiting = tuple[Job[Any], "asyncio.Future[Any]"]
-"""A job, and who waits for it."""
+"""A job and the future of its caller."""
 End = tuple["asyncio.Future[Any]", Any, BaseException | None]
-"""Who waited, and what the job returned or raised."""
+"""A caller's future, and what its job returned or raised."""
 
 JOBS_PER_COMMIT_MAX = 256
-READERS_SECONDS = 0.1  # that a log which is to be emptied waits for them: whoever writes waits meanwhile
+READERS_SECONDS = 0.1  # how long truncating the log waits for readers, which blocks writes
 
 log = structlog.get_logger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
 class OneStatement:
-    """A job that is no more than this. SQLite itself takes back a statement that fails."""
+    """A store job of a single SQL statement. It needs no savepoint: SQLite undoes a failed statement."""
 
     query: str
     values: tuple[object, ...]
@@ -82,9 +79,9 @@ class OneStatement:
 
 
 class Store:
-    """The writer. Use as an asynchronous context manager.
+    """The single writer of the node's SQLite file. Use it as an asynchronous context manager.
 
-    progress: told of what is read of the file when it is opened and closed, in another thread.
+    progress: called from another thread while the file is verified on opening and closing.
     """
 
     def __init__(self, path: Path, progress: Progress = no_progress) -> None:
@@ -118,24 +115,23 @@ class Store:
         await asyncio.to_thread(self._close)
 
     async def write(self, job: Job[Result]) -> Result:
-        """What `job` returns, once its transaction is on disk. Raises what the job raised.
+        """Run `job` in a write transaction, and return its result, or raise its error, once on disk.
 
-        Raises StoreFullError where there is no room: nothing of the job is written, and once there is room
-        the store goes on. Raises StoreDamagedError, from then on always, where the store is found damaged, by
-        SQLite or by a job that raises it: the node must end.
+        Raises StoreFullError on a full disk: the job wrote nothing, and the store continues once there is
+        space. Once SQLite or a job finds damage, every call raises StoreDamagedError and the node must stop.
         """
         return await self._done(job)
 
     async def empty_log(self) -> bool:
-        """Bring all that is written into the file itself and empty its log; whether that was done.
+        """Checkpoint and truncate the write-ahead log, and return whether that succeeded.
 
-        What was deleted stands in the log until then. A reader that looks at an older state prevents it.
-        Raises as `write` does.
+        Deleted data stays in the log until then. A reader of an older snapshot prevents it. Raises as `write`
+        does.
         """
         return await self._done(_empty_log)
 
     def read(self, job: Job[Result]) -> Result:
-        """What `job` returns of what is on disk now, at once: it waits for no transaction. For short reads.
+        """Run a short read-only `job` on the committed data, without waiting for the writer.
 
         Raises as `write` does.
         """
@@ -151,7 +147,7 @@ class Store:
 
     @property
     def is_waited_for(self) -> bool:
-        """Whether jobs wait for the next transaction. For a job that asks whether to do more in its own."""
+        """Whether other jobs are queued, so that a running job can decide to finish early."""
         return not self._jobs.empty()
 
     async def _done(self, job: Job[Result]) -> Result:
@@ -163,7 +159,7 @@ class Store:
         return await future
 
     def _open(self) -> None:
-        """Open both connections; seal the store again where nobody waits for them any more."""
+        """Open both connections, and close and reseal the store if the caller has given up meanwhile."""
         with self._turn, ExitStack() as stack:
             connection = open_store(self._path, self._progress)
             stack.callback(close_store, connection, self._path, self._progress)
@@ -202,7 +198,7 @@ class Store:
         return batch
 
     def _do(self, work: Callable[[list[Waiting]], list[End]], batch: list[Waiting]) -> None:
-        """Have it done in this store's turn, and tell each who waits; what goes wrong fails them all."""
+        """Run a batch under the write lock and resolve its futures. A failure here fails them all."""
         if not batch:
             return
         ends: list[End]
@@ -238,10 +234,10 @@ class Store:
         return [(future, is_empty, None) for _, future in batch]
 
     def _run(self, job: Job[Any], future: "asyncio.Future[Any]", *, is_first: bool) -> End:
-        """Run a job, and take back what it wrote where it fails.
+        """Run a job, and roll back its writes if it fails.
 
-        Under a savepoint SQLite copies every page before it changes it. The first job, often the only one,
-        needs none: all that the transaction holds is its own. Nor does one statement.
+        A savepoint makes SQLite copy every page that it changes. The transaction's first job, often the only
+        one, needs none, and nor does a single statement.
         """
         assert self._connection is not None
         is_saved = not is_first and not isinstance(job, OneStatement)
@@ -252,7 +248,7 @@ class Store:
         except Exception as error:
             told = self._told(error)
             if isinstance(told, StoreDamagedError) or not self._connection.in_transaction:
-                # All jobs are taken back, by us, or by SQLite for want of room or a broken disk.
+                # The whole transaction is rolled back, here or by SQLite after a full or failing disk.
                 raise told if isinstance(told, StoreError) else self._given_up() from error
             if is_first:
                 self._connection.execute("ROLLBACK")
@@ -266,7 +262,7 @@ class Store:
         return future, result, None
 
     def _told(self, error: Exception) -> Exception:
-        """An error of a job as those who wait for it can take it."""
+        """Convert a job's exception into the one that its caller receives."""
         if isinstance(error, sqlite3.Error):
             told = as_store_error(self._path, "written", error)
             is_ours = isinstance(error, sqlite3.OperationalError) or type(told) is not StoreError
@@ -279,7 +275,7 @@ class Store:
         return StoreError(f"{self._path} cannot be written: SQLite gave up the transaction")
 
     def _failed(self, error: sqlite3.Error | StoreError) -> StoreError:
-        """Why a whole batch was not written. Damage is for good: nothing may be written on top of it."""
+        """Return the error for a failed batch. Damage is permanent and blocks all further writes."""
         told = as_store_error(self._path, "written", error) if isinstance(error, sqlite3.Error) else error
         if isinstance(told, StoreDamagedError):
             self._damage = told
@@ -319,7 +315,7 @@ def _settle(ends: list[End]) -> None:
 
 
 def setting(connection: sqlite3.Connection, name: str) -> str | None:
-    """A value that the node keeps under `name`."""
+    """Return the value stored under `name` in the store's key-value table; None if there is none."""
     row = connection.execute("SELECT value FROM setting WHERE name = ?", (name,)).fetchone()
     return row[0] if row is not None else None
 
@@ -330,7 +326,7 @@ def settings_matching(connection: sqlite3.Connection, pattern: str) -> dict[str,
 
 
 def keep_setting(connection: sqlite3.Connection, name: str, value: str) -> None:
-    """Keep `value` under `name`."""
+    """Store `value` under `name` in the store's key-value table."""
     connection.execute(
         "INSERT INTO setting VALUES (?, ?) ON CONFLICT (name) DO UPDATE SET value = excluded.value",
         (name, value),
@@ -338,11 +334,11 @@ def keep_setting(connection: sqlite3.Connection, name: str, value: str) -> None:
 
 
 def drop_setting(connection: sqlite3.Connection, name: str) -> None:
-    """Delete the value kept under `name`."""
+    """Delete `name` from the store's key-value table."""
     connection.execute("DELETE FROM setting WHERE name = ?", (name,))
 
 
 def each(connection: sqlite3.Connection, query: str, *values: object) -> list[Any]:
-    """The rows of a query, its cursor closed."""
+    """Run a query, close its cursor and return all rows."""
     with closing(connection.execute(query, values)) as cursor:
         return cursor.fetchall()

@@ -1,10 +1,8 @@
-"""The turn to write to a store: one program has it at a time, and one thread of it.
+"""A lock that lets one process, and one thread in it, write to or checkpoint a store at a time.
 
-    with Turn(folder): ...          to write to the store in `folder`, or to bring its log into its file
-
-SQLite keeps two writers apart by itself. But most releases do not always keep a writer that begins the log
-anew from a program that brings the log into the file, and the store can then be damaged
-(https://www.sqlite.org/wal.html, "The WAL-Reset Bug"). In turns the two never meet.
+SQLite serializes writers itself, but in most releases a writer that resets the log can race with a checkpoint
+in another process and corrupt the store (https://www.sqlite.org/wal.html, "The WAL-Reset Bug"). This lock
+prevents that race.
 """
 
 import fcntl
@@ -21,13 +19,13 @@ _MENDED = (
     (3, 44, 6),
     (3, 50, 7),
     (3, 51, 3),
-)  # the first releases without the fault, each with those after it
+)  # the first fixed release of each series
 
 
 class Turn:
-    """A lock of the folder itself, which a program that dies gives back. It can be taken again and again.
+    """A reusable lock on the store's folder, held while writing and released if the process dies.
 
-    busy_seconds: how long to wait for another's turn to end.
+    busy_seconds: how long to wait for another holder.
     """
 
     def __init__(self, folder: Path, busy_seconds: float = BUSY_SECONDS) -> None:
@@ -36,7 +34,7 @@ class Turn:
         self._descriptor: int | None = None
 
     def __enter__(self) -> None:
-        """Wait for the turn. Raises StoreError where another does not end its own in time."""
+        """Acquire the lock. Raises StoreError on a timeout."""
         deadline = time.monotonic() + self._busy_seconds
         try:
             while not self._is_taken(self._opened()):
@@ -68,7 +66,7 @@ class Turn:
 
 
 def has_reset_bug(release: tuple[int, ...]) -> bool:
-    """Whether a release of SQLite, as (3, 40, 1), can damage a store that two programs write to at once."""
+    """Return whether an SQLite release, such as (3, 40, 1), has the corrupting WAL-reset bug."""
     return release < _MENDED[-1] and not any(
         mended <= release and mended[:2] == release[:2] for mended in _MENDED
     )

@@ -1,8 +1,8 @@
-"""Two sides' trades that are not one yet, though they fit in all but one thing. Their funds pay once.
+"""Count near matches once in cash totals.
 
-Each of the two stands in the sums. Here a fund's amount counts as it would in one trade: in what is open by
-the reader's own figures, and in what the other side says by theirs. What the reader has sent as new again,
-to correct it, counts once, too.
+A near match is two unpaired trades, one from each side, that differ in one term. Both are in the stored
+totals; here each fund's amount counts as if they were paired. A correction that the institution sent as a new
+trade also counts once.
 """
 
 import sqlite3
@@ -46,7 +46,7 @@ _Amounts = dict[str, list[tuple[str, str | None]]]  # by account, each with its 
 
 
 class _Half(NamedTuple):
-    """A trade of which one side has spoken. terms: what it has in common with one that is like it."""
+    """An unpaired trade. terms: the values compared to find near matches."""
 
     id: str
     settles: date
@@ -66,7 +66,7 @@ class _Half(NamedTuple):
 def counted_once(
     index: sqlite3.Connection, view: View, institution: str, lines: Sequence[CashLine]
 ) -> list[CashLine]:
-    """An institution's cash without what stands in its sums twice. They tell of as many trades as before."""
+    """Return cash lines without amounts that near matches count twice. Trade counts are unchanged."""
     if not any(line.open.trades for line in lines):
         return list(lines)
     found = {_place(line): line for line in lines}
@@ -85,7 +85,7 @@ def counted_once(
 def _left_out(
     index: sqlite3.Connection, view: View, institution: str, seen: Mapping[str, Sequence[str]]
 ) -> Iterator[tuple[_Half, str, str]]:
-    """Trades with the sums and the accounts in which they count no more. seen: standings, by sums."""
+    """Yield each trade, total and account whose amount is counted twice."""
     own, others = _halves(index, institution)
     for half, theirs in _pairs(view, own, others):
         for name, counts, else_counts in (("open", half, theirs), ("theirs", theirs, half)):
@@ -101,7 +101,7 @@ def _left_out(
 def _sent_twice(
     index: sqlite3.Connection, view: View, institution: str, own: Iterable[_Half]
 ) -> Iterator[_Half]:
-    """The reader's trades that it has sent as new, and that probably correct one that is paired and open."""
+    """Yield the institution's new trades that probably correct a paired, open one."""
     deals = {
         ((broker, investor), *deal)
         for broker, investor, *deal in each(index, _PAIRED, date.max.toordinal(), institution)
@@ -122,7 +122,7 @@ def _sums(amount: str | None, *, pays: bool) -> Sums:
 
 
 def apart(index: sqlite3.Connection, view: View, institution: str, among: AbstractSet[str]) -> frozenset[str]:
-    """Which of some trades, by their ids, have one of the other side that was probably meant."""
+    """Return the ids in `among` of the trades that have a probable counterpart from the other side."""
     alone, found = Alone(Working(view.state)), set[str]()
     own, others = _halves(index, institution)
     for some, opposite in ((own, others), (others, own)):
@@ -158,13 +158,13 @@ def _halves(index: sqlite3.Connection, institution: str) -> tuple[dict[str, _Hal
 
 
 def _like_any(halves: Iterable[_Half], others: Mapping[str, _Half]) -> Iterator[_Half]:
-    """Those that are like one of others in all but one thing."""
+    """Yield the halves that differ from one of `others` in at most one term."""
     faces = {face for other in others.values() for face in _faces(other.terms)}
     return (half for half in halves if not faces.isdisjoint(_faces(half.terms)))
 
 
 def _faces(terms: Sequence[object]) -> Iterator[tuple[object, ...]]:
-    """What a trade has in common with one that is like it in all but one thing."""
+    """Yield a trade's terms with each one left out in turn, as keys for near matches."""
     between, *rest = terms
     for place in range(len(rest)):
         yield between, place, *rest[:place], *rest[place + 1 :]

@@ -1,7 +1,4 @@
-"""What trades are looked for: as conditions, or as one line that somebody has typed.
-
-typed("7203 F2 >1,000,000 beta", today) -> Search
-"""
+"""Trade search queries, and the parser for a typed line such as "7203 F2 >1,000,000 beta"."""
 
 import re
 import unicodedata
@@ -76,7 +73,7 @@ _SIDES = {
 
 
 class SearchRefusal(StrEnum):
-    """Why a search is refused."""
+    """The limit that a trade search has exceeded."""
 
     TOO_LONG = "too_long"
     TOO_MANY_WORDS = "too_many_words"
@@ -84,7 +81,7 @@ class SearchRefusal(StrEnum):
 
 
 class SearchRefusedError(YakujoError):
-    """More is asked for than is looked for at once; the text says what to do."""
+    """Raised when a trade search is too long or too slow; the text says how to narrow it."""
 
     def __init__(self, reason: SearchRefusal) -> None:
         super().__init__(_SAID[reason])
@@ -100,13 +97,13 @@ _SAID = {
 
 @dataclass(frozen=True, slots=True)
 class Search:
-    """Trades that fulfil all that is given.
+    """The conditions of a trade search, all of which must hold.
 
-    words: each is a part of a reference, a code, or of a name. reference: a part of one. security: an ISIN, a
-    code or a part of a name. fund: an account. counterparty: a part of a name, a LEI or BIC. amount_from,
-    amount_to: as IndexedTrade.amount. figures: each an amount, a quantity or a price. side: of the investor.
-    is_silent: whether the reader's side has yet to speak, or has spoken. needs_reader: the reader must act,
-    which the index does not know: whoever asks gives the ids in `only`. before: `next` of the page before.
+    words: each a substring of a reference, code or name. security: an ISIN, code or part of a name. fund: an
+    account. counterparty: part of a name, LEI or BIC. amount_from, amount_to: as IndexedTrade.amount.
+    figures: each an amount, quantity or price. side: the investor's. is_silent: the user's side has sent
+    nothing. needs_reader: the user's side must act; the index cannot tell, so the caller puts the ids in
+    `only`. before: `next` of the previous page.
     """
 
     words: tuple[str, ...] = ()
@@ -130,12 +127,12 @@ class Search:
 
     @property
     def narrows(self) -> bool:
-        """Whether figures, days or statuses are asked for, which a trade's row itself tells."""
+        """Whether the query filters on figures, dates or statuses, which are columns of the index."""
         limits = (self.amount_from, self.amount_to, self.traded, self.settles)
         return bool(self.statuses or self.figures) or any(limit is not None for limit in limits)
 
     def check(self) -> None:
-        """Raise SearchRefusedError where it is too long."""
+        """Raise SearchRefusedError if the query has too many characters or words."""
         texts = (*self.words, self.reference, self.security, self.fund, self.counterparty)
         if any(len(text) > CHARACTERS_MAX for text in texts):
             raise SearchRefusedError(SearchRefusal.TOO_LONG)
@@ -144,9 +141,9 @@ class Search:
 
 
 def typed(line: str, today: date) -> Search:
-    """What somebody means who types a line. Raises SearchRefusedError.
+    """Parse a typed search line into a query. Raises SearchRefusedError.
 
-    today: a day without a year is the last such one.
+    A date without a year means its latest occurrence up to `today`.
     """
     if len(line) > CHARACTERS_MAX:
         raise SearchRefusedError(SearchRefusal.TOO_LONG)
@@ -159,7 +156,7 @@ def typed(line: str, today: date) -> Search:
 
 
 def typed_amount(text: str) -> Decimal | None:
-    """An amount as people type it alone: 1,000,000, in full width, or 100万円. None where it is none."""
+    """Parse a typed amount, such as 1,000,000 (also in full width) or 100万円; None if invalid."""
     found = re.fullmatch(_FIGURE, unicodedata.normalize("NFKC", text[:CHARACTERS_MAX]).lower().strip())
     return _amount(found[1], found[2]) if found is not None else None
 
@@ -168,7 +165,7 @@ _BEHIND_WORDS = re.compile(r"(?<=\S)[,;]+(?!\S)")
 
 
 class _Reading:
-    """Takes conditions out of a line one after the other; what is left are words."""
+    """Parser that removes conditions from a line one by one; the rest are search words."""
 
     def __init__(self, line: str, today: date) -> None:
         self._line = line

@@ -1,7 +1,4 @@
-"""Sums of what funds pay and receive, kept exact with each trade that changes.
-
-Cash(index).add(...), .take(...), .write()      cash_lines(index, institution, settles)
-"""
+"""Running totals of each fund's payments and receipts, updated whenever a trade changes."""
 
 import sqlite3
 from collections.abc import Iterable, Sequence
@@ -16,7 +13,7 @@ from canonical.contracts.facade import account_of
 from canonical.identifiers import FundAccount
 from node.store.store import each
 
-DAYS_MAX = 100  # that are asked for at once
+DAYS_MAX = 100  # per query
 
 _Place = tuple[int, int, str, str, str]  # the key of a row
 _Sums = tuple[Decimal, Decimal, int, int]
@@ -40,7 +37,7 @@ _LINES = """
 
 
 class TooManyDaysError(YakujoError):
-    """More days are asked for than are answered at once."""
+    """Raised when a cash query covers more than DAYS_MAX days."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,9 +50,9 @@ class DateRange:
 
 @dataclass(frozen=True, slots=True)
 class Sums:
-    """What is paid and received by so many trades.
+    """The total payments and receipts of some trades.
 
-    unstated: of how many of them nobody has said an amount.
+    unstated: the number of those trades for which neither side has stated an amount.
     """
 
     pays: Decimal = Decimal(0)
@@ -65,7 +62,7 @@ class Sums:
 
     @property
     def net(self) -> Decimal:
-        """What is received, less what is paid."""
+        """Receipts minus payments."""
         return difference(self.receives, self.pays)
 
     def __add__(self, other: "Sums") -> "Sums":
@@ -87,12 +84,11 @@ class Sums:
 
 @dataclass(frozen=True, slots=True)
 class CashLine:
-    """What the reader's institution pays and receives for a fund, in one currency on one day.
+    """An institution's cash totals for one fund, currency and settlement date.
 
-    investor: whose fund it is. agreed: by trades on which both sides agree; open: by the others, where the
-    reader's own figures count, else those of the other side. theirs: the same trades by the other side's
-    figures, else the reader's own. instructed: what the reader's custodians were told of the agreed ones, and
-    has yet to settle; settled: what has.
+    investor: the fund's manager. agreed: matched trades. open: other trades, by the institution's own figures
+    where it has any. theirs: the same trades, preferring the counterparty's figures. instructed: agreed
+    amounts sent to its custodians and not yet settled. settled: those that have settled.
     """
 
     settlement_date: date
@@ -107,22 +103,22 @@ class CashLine:
 
 
 class Cash:
-    """Changes of the sums, gathered until they are written together."""
+    """Buffer of changes to the index's cash totals, which are written together."""
 
     def __init__(self, index: sqlite3.Connection) -> None:
         self._index = index
         self._changes: dict[_Place, _Sums] = {}
 
     def add(self, settles: int, relationship: int, flows: Iterable[Sequence[str | None]]) -> None:
-        """Count the flows of a trade (node.trade_index.flows)."""
+        """Add a trade's cash flows to the totals. settles: the settlement date as an ordinal."""
         self._change(settles, relationship, flows, is_added=True)
 
     def take(self, settles: int, relationship: int, flows: Iterable[Sequence[str | None]]) -> None:
-        """Count them no more."""
+        """Subtract a trade's cash flows from the totals."""
         self._change(settles, relationship, flows, is_added=False)
 
     def write(self) -> None:
-        """Write what has changed; in the transaction that writes the trades."""
+        """Write the buffered changes. Call it in the transaction that writes the trades."""
         for place, changed in self._changes.items():
             row = self._index.execute(_READ, place).fetchone()
             before = (Decimal(row[0]), Decimal(row[1]), row[2], row[3]) if row is not None else _NOTHING
@@ -154,7 +150,7 @@ class Cash:
 def cash_lines(
     index: sqlite3.Connection, institution: str, settles: DateRange, funds: AbstractSet[str] | None
 ) -> list[CashLine]:
-    """The sums of an institution, by day, fund and currency. Raises TooManyDaysError."""
+    """Read an institution's cash totals by day, fund and currency. Raises TooManyDaysError."""
     if (settles.last - settles.first).days >= DAYS_MAX:
         raise TooManyDaysError(f"at most {DAYS_MAX} days at once: ask for fewer")
     found: dict[tuple[int, str, str, str], dict[str, Sums]] = {}

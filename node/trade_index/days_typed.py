@@ -1,7 +1,4 @@
-"""Days as people type them, and as the page writes them, made plain.
-
-with_plain_days("friday 20 november 7203", today) -> "11/20 7203"
-"""
+"""Normalize dates in a search line: "friday 20 november 7203" becomes "11/20 7203"."""
 
 import re
 from datetime import date, timedelta
@@ -27,7 +24,7 @@ _MONTHS_MAX = 12
 
 
 def with_plain_days(line: str, today: date) -> str:
-    """A line in small letters, with its days as 2026-11-20 or 11/20."""
+    """Rewrite the dates in a lower-case search line as 2026-11-20 or 11/20."""
     words = (_of(word, today) for word in line.split())
     line = _OF_WEEK.sub("", " ".join(words))
     line = _DAY_FIRST.sub(lambda found: _day(found[3], _NUMBERS[found[2]], found[1]), line)

@@ -1,6 +1,6 @@
-"""The index's file: made where it is missing, and anew where another release made it or it is damaged.
+"""The trade index's SQLite file, recreated if it is missing, damaged or from another release.
 
-Nothing is lost with it: it holds what the store has, and no more.
+Nothing is lost with it, since all of its data comes from the store.
 """
 
 import os
@@ -30,19 +30,19 @@ class IndexUnusableError(YakujoError):
 
 
 class IndexFile:
-    """The file, kept open. Another process may have made it anew: then that one is opened."""
+    """An open trade index file, which is reopened if another process has replaced it."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
         self._connection = self._opened()
 
     def close(self) -> None:
-        """Close it."""
+        """Close the connection to the file."""
         self._connection.close()
 
     @contextmanager
     def open(self) -> Iterator[sqlite3.Connection]:
-        """A connection for one question. Raises IndexUnusableError, also where it has to be made anew."""
+        """Yield a connection for one query. Raises IndexUnusableError, also after recreating the file."""
         if not self._is_in_place():
             self._connection.close()
             self._connection = self._opened()
@@ -57,17 +57,17 @@ class IndexFile:
 
     @contextmanager
     def one_moment(self) -> Iterator[None]:
-        """Have all questions meanwhile answered as of one moment, whatever others write."""
+        """Hold a read transaction, so that all queries within it see one snapshot."""
         with self.open() as index:
             index.execute("BEGIN")
         try:
             yield
         finally:
-            if self._connection.in_transaction:  # another one, where the file was made anew
+            if self._connection.in_transaction:  # false if the file was recreated
                 self._connection.execute("ROLLBACK")
 
     def make_anew(self) -> None:
-        """Begin with an empty file."""
+        """Replace the index file with an empty one."""
         self._connection.close()
         delete_index(self._path)
         self._connection = self._opened()
@@ -94,25 +94,25 @@ class IndexFile:
 
 
 def is_damage(error: sqlite3.Error) -> bool:
-    """Whether an error says that the file is not what was written."""
+    """Return whether an SQLite error means that the file is corrupt."""
     return (getattr(error, "sqlite_errorcode", 0) & 0xFF) in _DAMAGE
 
 
 @contextmanager
 def writing(index: sqlite3.Connection) -> Iterator[None]:
-    """One transaction, all or nothing."""
+    """Run the enclosed writes to the index in one transaction, rolled back on error."""
     index.execute("BEGIN IMMEDIATE")
     try:
         yield
         index.execute("COMMIT")
     except BaseException:
-        with suppress(sqlite3.Error):  # SQLite may have taken it back itself
+        with suppress(sqlite3.Error):  # SQLite may have rolled back already
             index.execute("ROLLBACK")
         raise
 
 
 def empty(index: sqlite3.Connection) -> None:
-    """Make the tables anew. Called within a transaction."""
+    """Drop and recreate the index's tables. Call it within a transaction."""
     names = index.execute("SELECT name FROM sqlite_master WHERE type = 'table'").fetchall()
     for (name,) in names:
         index.execute(f'DROP TABLE IF EXISTS "{name}"')
@@ -122,13 +122,13 @@ def empty(index: sqlite3.Connection) -> None:
 
 
 def note_trace(index: sqlite3.Connection) -> None:
-    """Have what was deleted overwritten wherever it lies. Called within a transaction."""
-    index.execute("INSERT INTO letters (letters) VALUES ('optimize')")  # they go on the next merge else
+    """Have deleted data erased from the text index and, later, the log. Call it in a transaction."""
+    index.execute("INSERT INTO letters (letters) VALUES ('optimize')")  # or they stay until a merge
     index.execute("INSERT OR REPLACE INTO mark VALUES ('trace', '')")
 
 
 def leave_no_trace(index: sqlite3.Connection) -> None:
-    """Empty the log where it may hold what was deleted; where others still read it, the next time."""
+    """Truncate the write-ahead log if it may hold deleted data; if it is busy, retry next time."""
     if index.execute("SELECT 1 FROM mark WHERE name = 'trace'").fetchone() is None:
         return
     index.execute("DELETE FROM mark WHERE name = 'trace'")
@@ -138,7 +138,7 @@ def leave_no_trace(index: sqlite3.Connection) -> None:
 
 
 def delete_index(path: Path) -> None:
-    """Delete the file, with its log."""
+    """Delete the trade index file and its write-ahead log."""
     for name in (path, path.with_name(f"{path.name}-wal"), path.with_name(f"{path.name}-shm")):
         name.unlink(missing_ok=True)
 
@@ -149,8 +149,8 @@ def _opened(path: Path) -> Connection:
         index = stack.enter_context(closing(connect(path)))
         _write_ahead(index)
         index.execute(f"PRAGMA wal_autocheckpoint = {_LOG_PAGES}")
-        index.execute("PRAGMA synchronous = NORMAL")  # what a broken machine takes is made again
-        index.execute("PRAGMA secure_delete = ON")  # what an institution has destroyed is to leave no trace
+        index.execute("PRAGMA synchronous = NORMAL")  # data lost in a crash is rebuilt
+        index.execute("PRAGMA secure_delete = ON")  # destroyed days must leave no trace
         index.execute("PRAGMA temp_store = MEMORY")
         index.execute(f"PRAGMA cache_size = -{_CACHE_KIB}")
         if _layout(index) != LAYOUT:
@@ -162,7 +162,7 @@ def _opened(path: Path) -> Connection:
 
 
 def _write_ahead(index: sqlite3.Connection) -> None:
-    """Give the file its log. SQLite itself does not wait for another connection that does so, too."""
+    """Switch to WAL mode, retrying because SQLite does not wait for a concurrent switch."""
     deadline = time.monotonic() + BUSY_SECONDS
     while True:
         try:

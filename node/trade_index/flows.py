@@ -1,7 +1,7 @@
-"""What each fund pays or receives by a trade, as each of the two sides reads it.
+"""Compute each fund's cash flow from a trade, as each side sees it.
 
-Of an agreed trade that is one amount; what a side has instructed of it, and what has settled, is noted beside
-it for that side. Of an open one the reader's own counts, else that of the other side.
+An agreed trade has one amount, repeated for each side that has instructed or settled it. For an open trade, a
+side's own figure counts, or else the counterparty's.
 """
 
 import json
@@ -47,17 +47,17 @@ class HalfFunds(NamedTuple):
 
     @property
     def disclosed(self) -> Nets:
-        """The nets as the other side knows them."""
+        """The net amounts, without those that the counterparty may not know."""
         heard = self.heard
         return {key: net if heard is None or key in heard else {} for key, net in self.nets.items()}
 
 
 class Flow(NamedTuple):
-    """An amount of a fund: what it receives; with a minus, what it pays. None where nobody has stated it.
+    """A fund's cash flow from a trade: positive if received, negative if paid, None if unstated.
 
-    standing: agreed; or the role of the side by whose figures it is, which the other side knows. Where that
-    does not know all: the role of who reads it, and whether by its own figures (open) or by the other's.
-    An agreed amount stands once more for each side that has instructed it, or for which it has settled.
+    standing: the total that it belongs to. This is "agreed", or the role of the side whose figures it uses.
+    If some figures are undisclosed, it is the viewer's role plus "open" (own figures) or "theirs". An agreed
+    amount is repeated with a role plus "instructed" or "settled".
     """
 
     standing: str
@@ -81,7 +81,7 @@ def read_funds(store: sqlite3.Connection, halves: Iterable[HalfOutline]) -> dict
 def flows_of(
     store: sqlite3.Connection, trade: TradeSummary, halves: Sequence[HalfFunds], told: Standings
 ) -> list[Flow]:
-    """The amounts of a trade. told: how its instructions stand."""
+    """Compute a trade's cash flows per fund. told: the status of its settlement instructions."""
     if trade.status in _ARE_OVER:
         return []
     stated = {half.role: half.nets for half in halves}
@@ -146,7 +146,7 @@ def _add_lines(funds: HalfFunds, names: list[str], rows: list[str]) -> None:
 
 
 def _held(store: sqlite3.Connection, trade: str, investor: Nets) -> Nets:
-    """The figures that count where the sides match within tolerance."""
+    """Return the net amounts that prevail where the sides match within tolerance."""
     result, found = find_standing(store, trade), dict(investor)
     for fund in result.funds if result is not None else ():
         account = account_key(fund.account)

@@ -1,8 +1,8 @@
-"""Text as it is looked for: full-width letters and digits, capitals and small letters are all one."""
+"""Normalize text for searching, so that case and character width do not matter."""
 
 import unicodedata
 
 
 def folded(text: str) -> str:
-    """A text as the index keeps and compares it."""
+    """Normalize a text's case and character width, as the index stores and compares it."""
     return text.lower() if text.isascii() else unicodedata.normalize("NFKC", text).casefold()

@@ -1,10 +1,8 @@
-"""Keeps the index where the store is: what is new first, then what is older, back to the first trade.
+"""Update the trade index from the store, newest changes first.
 
-    catch_up(index, view, seconds_max) -> Filled
-
-Every change of a trade leaves an outcome in the store. Their rows are read from the last to the first, and
-each trade that they speak of is written anew as it stands now. So it does not matter in which order that is
-done, nor when it is broken off: the rows that are still to be read are kept as gaps.
+Every change to a trade leaves an outcome in the store. Outcomes are read backwards, and each affected trade
+is rewritten in its current state, so order and interruptions do not matter. Ranges of outcomes that are still
+unread are recorded as gaps.
 """
 
 import json
@@ -34,23 +32,23 @@ from node.trade_index.rows import Rows
 from node.trade_index.stored_trade import Times
 from node.trade_index.trades import Filled
 
-ROWS_AT_ONCE = 400  # of outcomes: with more, what is read of their trades leaves the processor's cache
+ROWS_AT_ONCE = 400  # outcomes per batch; larger batches overflow the CPU cache
 SECONDS_AT_ONCE = 0.2  # of one transaction: others may write in between
-NEWS_MAX = 10_000  # so many new ones are read in any case, in a second or two
-HALVES_AT_ONCE = 5_000  # of which is asked whether the store still has them
+NEWS_MAX = 10_000  # this many new outcomes are always read in full, in a second or two
+HALVES_AT_ONCE = 5_000  # per query for halves that the store has dropped
 
 _SHREDS = """SELECT 1 FROM act WHERE position > ? AND act LIKE '{"act":"shred"%' LIMIT 1"""
 _GONE = "SELECT value FROM json_each(?) WHERE NOT EXISTS (SELECT 1 FROM state WHERE key = 'half/' || value)"
 
 
 def catch_up(index: sqlite3.Connection, view: View, seconds_max: float) -> Filled:
-    """Bring the index nearer to the store, for about so long; at once where nothing is new."""
+    """Update the index from the store for about `seconds_max`, and return how complete it is."""
     until = time.monotonic() + seconds_max
     look = _Look(index, view)
     if look.finds_news():
         with writing(index):
             goes_on = look.begin() and look.read_more()
-            while goes_on and look.is_short and seconds_max:  # who reads meanwhile has all trades
+            while goes_on and look.is_short and seconds_max:  # readers never see a gap
                 goes_on = look.read_more()
             look.finish()
         while goes_on and time.monotonic() < until:
@@ -61,7 +59,7 @@ def catch_up(index: sqlite3.Connection, view: View, seconds_max: float) -> Fille
 
 
 def filled(index: sqlite3.Connection, view: View) -> Filled:
-    """How far it is filled."""
+    """Return the date from which the index is complete."""
     row = index.execute("SELECT high FROM gap ORDER BY high DESC LIMIT 1").fetchone()
     if row is None:
         return Filled(None)
@@ -71,17 +69,17 @@ def filled(index: sqlite3.Connection, view: View) -> Filled:
 
 
 class _Look:
-    """A look at the store, as of one moment. is_short: whether little is new, of a store that was all in."""
+    """One update from a store snapshot. is_short: the index was complete, and little is new."""
 
     def __init__(self, index: sqlite3.Connection, view: View) -> None:
         self._index, self._view, self._store = index, view, view.connection
         self._moment = Moment(self._store)
         self._rows = Rows(index, self._store, self._moment.last)
-        self._known = set[str]()  # messages that the results rest on which were read last
+        self._known = set[str]()  # source messages of the results read last
         self.is_short = False
 
     def finds_news(self) -> bool:
-        """Whether there is anything to do."""
+        """Return whether the index is behind this snapshot."""
         return (
             has_gap(self._index)
             or not self.is_latest()
@@ -89,11 +87,11 @@ class _Look:
         )
 
     def is_latest(self) -> bool:
-        """Whether no other process has taken a later look."""
+        """Return whether the index was last updated from this same state of the store."""
         return known_in(self._index) == self._moment.known
 
     def begin(self) -> bool:
-        """Take notice of what has changed; whether this look is to go on."""
+        """Record what has changed, and return whether to continue."""
         known, last = known_in(self._index), self._moment.last
         if known and not has(self._store, known):
             if self._is_outdated(known):
@@ -169,7 +167,7 @@ class _Look:
         return is_ordered is not None or deferred != self._moment.known["acts"][1]
 
     def _lacking(self) -> Iterator[str]:
-        """Halves that the store has no more, and trades of which it has not what was last told."""
+        """Yield halves that the store has dropped, and trades whose last result it lacks."""
         halves = [name for (name,) in each(self._index, "SELECT id FROM half")]
         trades = each(self._index, "SELECT id, changed FROM shown WHERE changed IS NOT NULL")
         for first in range(0, len(halves), HALVES_AT_ONCE):
@@ -189,5 +187,5 @@ class _Look:
 
 
 def has_gap(index: sqlite3.Connection) -> bool:
-    """Whether trades of the store are yet to be read."""
+    """Return whether the store has outcomes that the index has yet to read."""
     return index.execute("SELECT 1 FROM gap LIMIT 1").fetchone() is not None

@@ -24,7 +24,7 @@ Row = tuple[Any, ...]
 
 
 class Group(NamedTuple):
-    """Halves that are or were paired with each other."""
+    """Halves (sides of trades) that are or were paired, with their index rows and current trades."""
 
     halves: AbstractSet[str]
     before: dict[int, Row]  # the index's rows of their trades, by number

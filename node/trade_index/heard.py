@@ -1,4 +1,4 @@
-"""Outcomes of contracts, and the halves of trades that they are about."""
+"""A batch of matching outcomes, and the halves (sides of trades) that they affect."""
 
 import json
 import sqlite3
@@ -18,7 +18,7 @@ _SOURCES, _NEXT_SOURCE, _SOURCES_END = '"sources":[{"', '},{"', '}],"'
 
 
 class Heard:
-    """Some outcomes: of each its position, its kind, its trade and its text. told: the trades of results."""
+    """A batch of matching outcomes, each given as position, kind, trade id and JSON text."""
 
     def __init__(self, outcomes: Iterable[tuple[int, str, str | None, str]]) -> None:
         self.told = Halves()
@@ -32,18 +32,17 @@ class Heard:
                 self._receipts.append(text)
 
     def accepted(self, store: sqlite3.Connection, known: set[str]) -> Halves:
-        """The halves that the messages speak of which were accepted.
+        """Return the ids of the halves that the batch's accepted messages belong to.
 
-        known: messages that `rests_on` gave. They speak of the halves of trades that were read, and are left
-        out.
+        known: messages to skip, from `rests_on`, because their trades were read already.
         """
         unknown = (text for text in self._receipts if not known.issuperset(_sources(text)))
         return dict.fromkeys(_halves_spoken_of(store, unknown))
 
     def rests_on(self, agreed: Iterable[ToldAt]) -> set[str]:
-        """The messages that the last results of agreed trades rest on.
+        """Return the source messages of the last results of agreed trades.
 
-        An earlier result may rest on a half that has gone its own way since.
+        Earlier results are ignored, as they may involve a half that has since been unpaired.
         """
         return {source for one in agreed for source in _sources(self._results.get(one, ""))}
 

@@ -1,14 +1,11 @@
-"""Lists of an institution's trades, from an index beside the store.
+"""List and search an institution's trades in an index file beside the store.
 
     with TradeIndex(settings.data_folder) as index, reading(settings) as view:
-        filled = index.catch_up(view, 0.2)
-        found = index.search(lei, asked)
-        with index.with_news(view, 0.2) as filled:
-            found = index.of_day(lei, day, only_open=True)
+        index.catch_up(view, 0.2)
+        found = index.search(lei, query)
 
-Every method raises IndexUnusableError where the file cannot be used.
-
-It tells what the two sides of a trade may read, and a third party not: see `node.api.trades` for those.
+Every method raises IndexUnusableError if the file cannot be used. The index serves only the two sides of a
+trade; for third parties, see `node.api.trades`.
 """
 
 from collections import Counter
@@ -37,9 +34,9 @@ from node.trade_index.searching import Found, search, unknown
 from node.trade_index.trades import Filled, IndexedTrade
 
 _OF_INSTITUTION = "relationship IN (SELECT relationship FROM relationship WHERE ?1 IN (broker, investor))"
-LATE_DAYS_MAX = 10  # that a trade is shown which should have settled
-KEPT_MAX = 2_000  # trades of a list: the next one is like it
-LISTS_MAX = 8  # of open trades that are kept: staff of several institutions may look in turns
+LATE_DAYS_MAX = 10  # days that an overdue trade stays listed
+KEPT_MAX = 2_000  # the longest list whose parsed rows are cached
+LISTS_MAX = 8  # cached lists of open trades; several institutions may poll in turn
 _IS_OPEN = f"status IN ({', '.join(repr(one.value) for one in OPEN)})"  # as the index on them has it
 _TRADES = f"SELECT {COLUMNS} FROM trade JOIN shown USING (number) JOIN relationship USING (relationship)"  # noqa: S608 - as above
 
@@ -57,16 +54,16 @@ class _OpenTrades(NamedTuple):
 
 
 class TradeIndex:
-    """The index of a node's trades; made where there is none. Used by one thread at a time.
+    """The searchable index of a node's trades, created if missing. Not thread-safe.
 
-    waits: whoever asks looks again soon (node.trade_index.news).
+    waits: the caller will poll again soon, so recent changes may be deferred (node.trade_index.news).
     """
 
     def __init__(self, data_folder: Path, *, waits: bool = False) -> None:
         self._file = IndexFile(data_folder / INDEX_FILE)
         self._kept_news = News(waits=waits)
-        self._news: News | None = None  # while it counts
-        self._open: dict[tuple[str, date], _OpenTrades] = {}  # the last one asked for is the last to go
+        self._news: News | None = None  # set within with_news
+        self._open: dict[tuple[str, date], _OpenTrades] = {}  # least recently used first
         self._known: dict[str, dict[Any, IndexedTrade]] = {}  # by their rows, of each kind's last list
 
     def __enter__(self) -> "TradeIndex":
@@ -78,11 +75,11 @@ class TradeIndex:
         self.close()
 
     def close(self) -> None:
-        """Close its file."""
+        """Close the index file."""
         self._file.close()
 
     def catch_up(self, view: View, seconds_max: float) -> Filled:
-        """Bring it nearer to the store, the newest changes first, for about so long."""
+        """Update the index from the store, newest changes first, for about `seconds_max`."""
         with suppress(IndexUnusableError), self._file.open() as index:
             return catch_up(index, view, seconds_max)
         with self._file.open() as index:  # it may have been damaged, and is empty now
@@ -90,9 +87,9 @@ class TradeIndex:
 
     @contextmanager
     def with_news(self, view: View, seconds_max: float) -> Iterator[Filled]:
-        """Have it tell meanwhile of open trades, and how many there are, as the store has them.
+        """Within the block, make open-trade lists and counts include changes not yet in the file.
 
-        What is new is not written if it is little, so searches, sums of cash and whole lists do without it.
+        Small updates stay in memory, so searches, cash totals and full lists do not see them.
         """
         filled = Filled(None)
         for is_written in (False, True):
@@ -107,14 +104,14 @@ class TradeIndex:
             filled = self.catch_up(view, seconds_max)
 
     def _look(self, view: View) -> News | None:
-        """What is new; None where the file is to be written first."""
+        """Refresh the pending changes; None if the file must be updated first."""
         with suppress(IndexUnusableError), self._file.open() as index:
             if self._kept_news.look(index, view):
                 return self._kept_news
         return None
 
     def of_day(self, institution: str, day: date, *, only_open: bool) -> list[IndexedTrade]:
-        """The trades of a trade date, the latest first; the same list again while no open trade changes."""
+        """List a trade date's trades, latest first. The open ones are cached until one changes."""
         where = f"trade_date = ?2 AND {_OF_INSTITUTION}"
         if not only_open:
             return list(self._written(where, institution, day).values())
@@ -135,7 +132,7 @@ class TradeIndex:
         return kept.shown
 
     def counted(self, institution: str, day: date) -> Counter[TradeStatus]:
-        """How many trades of a trade date have each status."""
+        """Count an institution's trades of a trade date by status."""
         query = f"SELECT status, trades FROM counted WHERE trade_date = ?2 AND {_OF_INSTITUTION}"  # noqa: S608 - our own words
         found = Counter[TradeStatus]()
         for status, count in self._rows(query, institution, day.toordinal()):
@@ -161,9 +158,9 @@ class TradeIndex:
         return self._joined(written, institution, lambda one: one.trade.is_open)
 
     def failing(self, institution: str, day: date) -> list[IndexedTrade]:
-        """Agreed trades that would not settle, the latest first: of a day, and earlier ones.
+        """List agreed trades that would fail to settle, the latest first.
 
-        Those settle after it, or should have shortly before.
+        Covers the trade date `day`, and earlier trades unless due over LATE_DAYS_MAX days before it.
         """
         since = f"trade_date <= ?2 AND (trade_date = ?2 OR settlement_date >= ?2 - {LATE_DAYS_MAX})"
         written = self._written(f"would_fail = 1 AND {since} AND {_OF_INSTITUTION}", institution, day)
@@ -203,7 +200,7 @@ class TradeIndex:
         return (day for day in found if self.counted(institution, day))
 
     def a_position(self, institution: str, counterparty: str, day: date) -> int | None:
-        """Where on the ledger one of the trades stands that the two have on a trade date."""
+        """Return the ledger position of any trade between two institutions on a trade date, or None."""
         between = (
             "trade_date = ?3 AND relationship IN (SELECT relationship FROM "
             "relationship WHERE (broker, investor) IN (VALUES (?1, ?2), (?2, ?1)))"
@@ -215,17 +212,17 @@ class TradeIndex:
         return self._news.a_position(day, institution, counterparty)
 
     def search(self, institution: str, asked: Search) -> Found:
-        """A page of trades that are as asked for, the latest first. Raises SearchRefusedError."""
+        """Return a page of trades that match a query, latest first. Raises SearchRefusedError."""
         with self._file.open() as index:
             return search(index, institution, asked)
 
     def unknown(self, institution: str, words: Iterable[str]) -> tuple[str, ...]:
-        """Those of some words that no trade has."""
+        """Return the search words that match none of the institution's trades."""
         with self._file.open() as index:
             return tuple(unknown(index, institution, words))
 
     def every(self, institution: str, asked: Search) -> Iterator[IndexedTrade]:
-        """All of them, one after the other, as an export needs them. Raises SearchRefusedError."""
+        """Yield all trades that match a query, for an export. Raises SearchRefusedError."""
         before = asked.before
         while True:
             found = self.search(institution, replace(asked, before=before, limit=TRADES_MAX))
@@ -236,20 +233,20 @@ class TradeIndex:
     def cash(
         self, institution: str, settles: DateRange, funds: AbstractSet[str] | None = None
     ) -> list[CashLine]:
-        """What an institution pays and receives, by day, fund and currency. Raises TooManyDaysError.
+        """Return an institution's cash totals by day, fund and currency. Raises TooManyDaysError.
 
-        funds: codes of accounts, where the reader is to see no others.
+        funds: the only account codes that the user may see; None for all.
         """
         with self._file.open() as index:
             return cash_lines(index, institution, settles, funds)
 
     def cash_counted_once(self, view: View, institution: str, settles: DateRange) -> list[CashLine]:
-        """The same of all funds, where trades of the two sides that are probably one count as one."""
+        """Return the cash totals of all funds, counting two trades that nearly match as one."""
         with self._file.open() as index:
             return counted_once(index, view, institution, cash_lines(index, institution, settles, None))
 
     def apart(self, view: View, institution: str, among: AbstractSet[str]) -> frozenset[str]:
-        """Which of some open trades, by their ids, are probably one with another of the other side."""
+        """Return the ids in `among` of unmatched trades that have a probable counterpart."""
         with self._file.open() as index:
             return apart(index, view, institution, among)
 
@@ -265,7 +262,7 @@ class TradeIndex:
     def _joined(
         self, written: dict[int, IndexedTrade], institution: str, fits: Callable[[NewTrade], bool]
     ) -> list[IndexedTrade]:
-        """A list as it is now: with what is new and belongs to it."""
+        """Merge pending changes into a list from the file."""
         return list(written.values()) if self._news is None else self._news.joined(written, institution, fits)
 
     def _rows(self, query: str, *values: object) -> list[Any]:

@@ -1,7 +1,4 @@
-"""Keeps the index up to date from a thread or a process beside the node.
-
-keep_up(settings, network, is_over)      until the event is set
-"""
+"""Keep the trade index up to date from a background thread or process."""
 
 import sqlite3
 import time
@@ -22,8 +19,8 @@ from node.store.store import STORE_FILE
 from node.trade_index.file import INDEX_FILE, delete_index
 from node.trade_index.index import TradeIndex
 
-LOOK_SECONDS = 10.0  # between two looks: who asks catches up first, and what changes meanwhile is read once
-QUIET_SECONDS, BUSY_SECONDS_MAX = 1.0, 10.0  # a look waits until the node has written nothing for a while
+LOOK_SECONDS = 10.0  # between updates; queries catch up themselves, and changes are batched
+QUIET_SECONDS, BUSY_SECONDS_MAX = 1.0, 10.0  # an update waits for a pause in the node's writes
 NEWS_SECONDS = 2.0  # of work on what is new
 FILL_SECONDS = 0.05  # of work on older trades, and then of rest: the node goes first
 AGAIN_SECONDS = 5.0
@@ -33,7 +30,7 @@ log = structlog.get_logger(__name__)
 
 @contextmanager
 def kept_up(settings: NodeSettings, network: Network) -> Iterator[None]:
-    """Have a thread follow the store meanwhile."""
+    """Run a thread that updates the trade index while the context is open."""
     is_over = Event()
     thread = Thread(target=keep_up, args=(settings, network, is_over), name="index of trades")
     thread.start()
@@ -45,7 +42,7 @@ def kept_up(settings: NodeSettings, network: Network) -> Iterator[None]:
 
 
 def forget_destroyed(settings: NodeSettings, network: Network) -> None:
-    """Take one look, where there is an index: no page may run that would. An unusable one is deleted."""
+    """Update the index once, if it exists, to drop destroyed days. Delete it if it is unusable."""
     data = settings.data_folder
     if not (data / INDEX_FILE).exists():
         return
@@ -59,7 +56,7 @@ def forget_destroyed(settings: NodeSettings, network: Network) -> None:
 
 
 def keep_up(settings: NodeSettings, network: Network, is_over: Event | ProcessEvent) -> None:
-    """Follow the store. What cannot be read or written is tried again."""
+    """Update the trade index from the store until `is_over` is set, retrying after errors."""
     while not is_over.is_set():
         try:
             _follow(settings, network, is_over)
@@ -91,7 +88,7 @@ def _follow(settings: NodeSettings, network: Network, is_over: Event | ProcessEv
 
 
 def _wait_for_quiet(connection: sqlite3.Connection, is_over: Event | ProcessEvent) -> None:
-    """Wait until nobody writes to the store, but not for long: who then looks for a trade would have to."""
+    """Wait for a pause in writes to the store, but briefly, or searches would have to catch up."""
     seen, until = _version(connection), time.monotonic() + BUSY_SECONDS_MAX
     while time.monotonic() < until and not is_over.wait(QUIET_SECONDS):
         before, seen = seen, _version(connection)
@@ -100,6 +97,6 @@ def _wait_for_quiet(connection: sqlite3.Connection, is_over: Event | ProcessEven
 
 
 def _version(connection: sqlite3.Connection) -> int:
-    """Another one once somebody has written."""
+    """Return SQLite's data version, which changes when another connection writes."""
     (version,) = connection.execute("PRAGMA data_version").fetchone()
     return int(version)

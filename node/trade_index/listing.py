@@ -1,4 +1,4 @@
-"""Trades as lists have them: from a row of the index, or one from the store itself."""
+"""Build an IndexedTrade from an index row, or directly from the store."""
 
 import sqlite3
 from collections.abc import Sequence
@@ -35,20 +35,20 @@ _day = lru_cache(1_000)(date.fromordinal)
 
 
 def trade_in_store(store: sqlite3.Connection, name: str) -> IndexedTrade | None:
-    """A trade as the index would have it, by the id of its earlier half; None where there is none."""
+    """Read a trade by id directly from the store, in the index's form; None if there is none."""
     found = read_trade(store, name)
     return listed(next(read_entries(store, [found]))) if found is not None else None
 
 
 def listed(entry: IndexEntry) -> IndexedTrade:
-    """A trade of the store as the index would have it."""
+    """Convert an entry read from the store to an IndexedTrade."""
     summary = {field.name: getattr(entry.summary, field.name) for field in fields(TradeSummary)}
     amount = Decimal(entry.amount) if entry.amount is not None else None
     return IndexedTrade(**summary, amount=amount, since=moment(entry.since))
 
 
 def indexed_trade(row: Sequence[Any]) -> IndexedTrade:
-    """A trade as its row has it."""
+    """Convert a row of the index to an IndexedTrade."""
     number, name, broker, investor, trade_date, settlement_date, status, isin, japan_code, changed, facts = (
         row
     )

@@ -1,4 +1,4 @@
-"""The store as of one moment, and how it differs from what was known of it before."""
+"""A snapshot of the store, and the changes since the trade index last read it."""
 
 import json
 import sqlite3
@@ -9,7 +9,7 @@ from node.store.store import each
 from node.trade_index.heard import Halves, Heard, ToldAt
 
 Known = Mapping[str, Any]
-"""What was last seen of a store: its last outcome and block, its acts, and what custodians were told."""
+"""High-water marks of a store: its last outcome, block, governance act and custodian message."""
 
 _LAST = "SELECT rowid, id FROM outcome ORDER BY rowid DESC LIMIT 1"
 _BLOCK = "SELECT sequence, hex(digest) FROM main.archive ORDER BY sequence DESC LIMIT 1"
@@ -49,7 +49,7 @@ _WERE_UNSETTLED = "SELECT position, finality FROM unsettled"
 
 
 class Moment:
-    """What there is to know of it. last: rowid of the last outcome. unsettled: finality by position."""
+    """A snapshot of the store. last: its last outcome's rowid. unsettled: non-final decisions."""
 
     def __init__(self, store: sqlite3.Connection) -> None:
         self.store = store
@@ -63,13 +63,13 @@ class Moment:
         self.unsettled: dict[int, str] = dict(each(store, _UNSETTLED))
 
     def settled_since(self, before: Mapping[int, str]) -> set[int]:
-        """The positions of decisions that are not as they were. before: those that were not final."""
+        """Return the positions whose finality has changed. before: the earlier non-final decisions."""
         now = self.unsettled
         changed = {position for position, finality in before.items() if now.get(position) != finality}
         return changed | {one for one in now.keys() - before.keys() if now[one] == "disputed"}
 
     def told_custodians_since(self, known: Known) -> dict[str, None]:
-        """The trades of which custodians and institutions have told each other something."""
+        """Return the trades with an instruction or custodian status newer than the marks `known`."""
         if known["custodians"] == self.known["custodians"]:
             return {}
         return dict.fromkeys(name for (name,) in each(self.store, _TOLD_CUSTODIANS, *known["custodians"]))
@@ -98,7 +98,7 @@ def lacking_result(store: sqlite3.Connection, results: Sequence[ToldAt]) -> list
 
 
 def known_in(index: sqlite3.Connection) -> Known:
-    """What the index is made of; nothing where it is new."""
+    """Read the store's high-water marks as of the last index update; empty for a new index."""
     return {name: json.loads(value) for name, value in each(index, _MARKS)}
 
 
@@ -108,7 +108,7 @@ def unsettled_in(index: sqlite3.Connection) -> dict[int, str]:
 
 
 def has(store: sqlite3.Connection, known: Known) -> bool:
-    """Whether a store has a block and an outcome that were seen."""
+    """Return whether the store still has the last block and outcome that the marks name."""
     (sequence, digest), (rowid, outcome) = known["block"], known["last"]
     block = store.execute("SELECT hex(digest) FROM main.archive WHERE sequence = ?", (sequence,)).fetchone()
     told = store.execute("SELECT id FROM outcome WHERE rowid = ?", (rowid,)).fetchone()

@@ -1,7 +1,4 @@
-"""What people call securities, institutions and funds, as the network's master data has it.
-
-keep_names(index, network)      named(index, kind, text) -> what it may mean
-"""
+"""Index the names of securities, institutions and funds from the network's master data, for searches."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -15,13 +12,13 @@ LETTERS_MIN = 2  # of a part of a name: 日産
 
 
 def keep_names(index: sqlite3.Connection, network: Network) -> None:
-    """Write the names that hold now. Called within a transaction."""
+    """Replace the index's names with the current master data. Call it within a transaction."""
     index.execute("DELETE FROM called")
     index.executemany("INSERT INTO called VALUES (?, ?, ?)", _names(network))
 
 
 def named(index: sqlite3.Connection, kind: str, text: str) -> list[str]:
-    """What a text means: the whole name of a fund, or a part of one of anything else."""
+    """Return the codes that a text names: a fund by a whole alias, others by part of a name."""
     if kind == FUND:
         looked_for = f"\n{text}\n"
     elif len(text) >= LETTERS_MIN:

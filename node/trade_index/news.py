@@ -1,7 +1,7 @@
-"""What the store has and the index's file has not yet, kept in memory: enough for a look at a day.
+"""In-memory changes that the store has but the index file lacks, for views of the current day.
 
-A node at its full rate agrees a hundred trades in a second. Who looks at the day sees only how many: they are
-counted here, and the file gets them in larger steps. Of open trades all is known that lists show.
+At full rate a node agrees a hundred trades a second. The day's view needs only their count, so they are
+counted here and written to the file in larger batches. Open trades are held in full.
 """
 
 import json
@@ -29,10 +29,10 @@ from node.trade_index.settling import filter_instructed
 from node.trade_index.stored_trade import read_entries
 from node.trade_index.trades import IndexedTrade
 
-ROWS_MAX = 2_000  # of outcomes at once: what is more is better written to the file
-UNDER_WAY = 5  # messages that are waited for: with fewer of them nothing is left to a later look
-LEFT_SECONDS = 3.0  # at most: what the nodes have not confirmed was released to nobody
-LATE_SECONDS = 0.3  # for so long a new trade may wait for the other side's word
+ROWS_MAX = 2_000  # more new outcomes than this are written to the file instead
+UNDER_WAY = 5  # with fewer pending messages than this, nothing is deferred
+LEFT_SECONDS = 3.0  # the longest deferral of an unattested, and so unreleased, result
+LATE_SECONDS = 0.3  # the longest deferral of a new trade that awaits the counterparty
 
 _WRITTEN = """
     SELECT half.id, number, shown.id, other, relationship, trade_date, status
@@ -41,11 +41,11 @@ _WRITTEN = """
 """
 
 Place = tuple[int, str, str, str]
-"""What trades are counted by: trade date, broker, investor and status."""
+"""The key by which trades are counted: trade date, broker, investor and status."""
 
 
 class NewTrade(NamedTuple):
-    """A trade that lists show. would_fail: see node.trade_index.settling."""
+    """An open or failing trade not yet written to the index file. would_fail: it would not settle."""
 
     trade: IndexedTrade
     would_fail: bool
@@ -64,21 +64,21 @@ class _Entry(NamedTuple):
 
 
 class _UntoldError(Exception):
-    """It takes the file to say how a trade stands."""
+    """Raised when a trade's state can be determined only by updating the index file."""
 
 
 class News:
-    """What is new, for one who looks again and again.
+    """Trade changes not yet written to the index file, held in memory for a caller that polls.
 
-    waits: there will be another look soon. While much is under way, what waits for the other side or for the
-    nodes is left to that. version: another one whenever lists may be others. shown: by number. replaced: the
-    numbers of rows in the file that do not hold any more.
+    waits: the caller polls again soon, so under load, trades that await the counterparty or attestation are
+    deferred. version: changes whenever lists may change. shown: pending trades by row number. replaced: the
+    numbers of outdated rows in the file.
     """
 
     def __init__(self, *, waits: bool) -> None:
         self._waits = waits
-        self._written: Known = {}  # what the file is made of
-        self._known: Known = {}  # what was seen last
+        self._written: Known = {}  # the marks of the index file
+        self._known: Known = {}  # the marks of the last refresh
         self._unsettled: dict[int, str] = {}
         self._left: dict[int, tuple[float, bool]] = {}  # positions, since when, and whether they have results
         self._rested_on = set[str]()  # messages of the trades that were agreed in the last look
@@ -91,9 +91,9 @@ class News:
         self.replaced: set[int] = set()
 
     def look(self, index: sqlite3.Connection, view: View) -> bool:
-        """Take notice of what is new; False where the file is to be written first.
+        """Read the store's new changes. Return False if the index file must be updated first.
 
-        Both as of one moment, until nobody asks for lists any more.
+        Both connections must stay on one snapshot for as long as lists are requested.
         """
         written, moment = known_in(index), Moment(view.connection)
         if not written or has_gap(index) or written["acts"] != moment.known["acts"]:
@@ -121,7 +121,7 @@ class News:
             before, self._rested_on = self._rested_on, outcomes.rests_on(agreed)  # receipts are left longer
             known = self._rested_on | before
             accepted = outcomes.accepted(view.connection, known).keys() - waiting.keys() - done
-            # Most of them were agreed a look ago: what they were paired with is asked, too.
+            # Most were agreed in the last refresh, so reread the halves paired with them too.
             had = (self._entries[name].halves for name in accepted if name in self._entries)
             self._read(index, view.connection, accepted.union(*had) - done, done)
         except _UntoldError:
@@ -130,7 +130,7 @@ class News:
         return True
 
     def counted(self, institution: str, day: date) -> Iterator[tuple[str, int]]:
-        """How many trades of a trade date have each status, more or fewer than the file says."""
+        """Yield each status of a trade date with the amount to add to the file's count."""
         for (traded, broker, investor, status), more in self._counts.items():
             if more and traded == day.toordinal() and institution in (broker, investor):
                 yield status, more
@@ -138,7 +138,7 @@ class News:
     def joined(
         self, written: Mapping[int, IndexedTrade], institution: str, fits: Callable[[NewTrade], bool]
     ) -> list[IndexedTrade]:
-        """A list as it is now, the latest first. written: what the file has of it, by number."""
+        """Merge the pending trades that fit into a list from the file, the latest first."""
         found = {number: trade for number, trade in written.items() if number not in self.replaced}
         for number, one in self.shown.items():
             if institution in (one.trade.broker, one.trade.investor) and fits(one):
@@ -146,16 +146,16 @@ class News:
         return [found[number] for number in sorted(found, reverse=True)]
 
     def days(self) -> set[int]:
-        """Trade dates of which there are more trades."""
+        """Return the trade dates, as ordinals, that have gained trades."""
         return {place[0] for place, more in self._counts.items() if more > 0}
 
     def a_position(self, day: date, one: str, other: str) -> int | None:
-        """Where on the ledger a trade stands that two institutions have on a trade date."""
+        """Return the ledger position of any pending trade between two institutions on a date."""
         found = (self._opened.get((day.toordinal(), *pair)) for pair in ((one, other), (other, one)))
         return next((position for position in found if position is not None), None)
 
     def _begin(self, index: sqlite3.Connection, written: Known) -> None:
-        """Forget all: the file has it."""
+        """Drop all pending changes, since the file now has them."""
         self._written = self._known = written
         self._unsettled = unsettled_in(index)
         rows = each(index, "SELECT relationship, broker, investor FROM relationship")
@@ -166,7 +166,7 @@ class News:
         self.version += 1
 
     def _to_leave(self, heard: dict[int, bool], moment: Moment) -> dict[int, tuple[float, bool]]:
-        """The positions that are left to a later look. heard: whether they have results."""
+        """Return the positions to defer to a later refresh. heard: whether each has a result."""
         now, left = time.monotonic(), dict[int, tuple[float, bool]]()
         for position, has_result in heard.items() if self._waits else ():
             since, _ = self._left.get(position, (now, has_result))

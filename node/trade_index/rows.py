@@ -1,4 +1,4 @@
-"""Writes the index's rows, each trade as it stands in the store now."""
+"""Write the index's trade rows from the current state of the store."""
 
 import json
 import sqlite3
@@ -21,9 +21,9 @@ from node.trade_index.groups import Group, Row, read_groups
 from node.trade_index.heard import ToldAt
 from node.trade_index.stored_trade import IndexEntry, read_entries
 
-PLACES = 65_536  # numbers for trades that stand at one ledger position, which are a few
-PARTS = 10_000  # of a unit, in which quantities and amounts are compared
-FIGURE_MAX = 2**63 - 1  # what is more counts as this much
+PLACES = 65_536  # row numbers reserved per ledger position
+PARTS = 10_000  # fixed-point scale of quantities and amounts
+FIGURE_MAX = 2**63 - 1  # larger values are capped
 
 _SEEN = """
     SELECT half.id FROM json_each(?) AS asked CROSS JOIN half ON half.id = asked.value
@@ -56,10 +56,9 @@ _HIGHEST_AT = f"""
 
 
 class Rows:
-    """The rows of trades, each written once. last: the store's last outcome, as of which they are written.
+    """Writer of the index's trade rows, each once. last: the rowid of the store's last outcome.
 
-    What trades are found by is written by `finish`, at the end of the transaction: in the order of trades it
-    costs least.
+    `finish` writes the search words at the end of the transaction, since trade order is cheapest.
     """
 
     def __init__(self, index: sqlite3.Connection, store: sqlite3.Connection, last: int) -> None:
@@ -76,14 +75,11 @@ class Rows:
         self._last_at: dict[int, int | None] = {}  # the last number at a position
 
     def has(self, names: Iterable[str], outcome: int) -> set[str]:
-        """The halves whose trades were written when the store had this outcome already."""
+        """Return the halves whose trades were indexed at or after the given outcome rowid."""
         return {name for (name,) in self._index.execute(_SEEN, (json.dumps(list(names)), outcome))}
 
     def write(self, names: Iterable[str]) -> set[ToldAt]:
-        """Write the trades that these halves are part of, and those that they were part of.
-
-        Gives those that are agreed.
-        """
+        """Rewrite the trades that these halves belong or belonged to, and return the agreed ones."""
         agreed = set[ToldAt]()
         waiting = dict.fromkeys(name for name in names if name not in self._done)
         while waiting:
@@ -112,7 +108,7 @@ class Rows:
         return [(group, list(islice(entries, len(group.trades)))) for group in groups]
 
     def count(self, day: int, relationship: int, status: str, more: int) -> None:
-        """Count trades: more of them, or fewer. They are written with the next rows."""
+        """Adjust a trade count by `more`. The change is written with the next rows."""
         self._counts[day, relationship, status] += more
 
     def _insert(self) -> None:
@@ -123,7 +119,7 @@ class Rows:
                 rows.clear()
 
     def finish(self) -> None:
-        """Write what was gathered."""
+        """Write the buffered changes to the full-text search table."""
         changes = [(number, False, words) for number, words in self._forgotten.items()]
         changes += [(number, True, words) for number, words in self._words.items()]
         for is_new, some in groupby(sorted(changes, key=itemgetter(0, 1)), itemgetter(1)):
@@ -178,7 +174,7 @@ class Rows:
                 self._forget(number, old[15])
             self._words[number] = entry.words
         shown = (trade.id, entry.other, trade.changed, self._last, facts, flows, entry.words)
-        if old is None:  # most are new: replacing would make SQLite ready to take it back
+        if old is None:  # most are new: replacing would make SQLite prepare a rollback
             self._new[_NEW].append((number, *chosen_by))
             self._new[_NEW_SHOWN].append((number, *shown))
         else:
@@ -214,7 +210,7 @@ class Rows:
         return number
 
     def relationship(self, broker: str, investor: str) -> int:
-        """The number of two institutions."""
+        """Return the row id of a broker-investor pair, inserting it if it is new."""
         known = self._relationships.get((broker, investor))
         if known is None:
             sides = (broker, investor)
@@ -236,7 +232,7 @@ def _facts(entry: IndexEntry) -> list[Any]:
 
 
 def in_parts(figure: Decimal) -> int:
-    """A quantity or an amount as it is compared."""
+    """Convert a quantity or amount to an integer of 1/10,000 units, capped at FIGURE_MAX."""
     return min(int(figure * PARTS), FIGURE_MAX)
 
 

@@ -1,6 +1,6 @@
-"""Finds trades in the index: what must hold becomes a query whose words are all our own.
+"""Search the trade index by turning a query into parameterized SQL.
 
-Parts of references are first looked for by their letters, three at a time: that leaves few to compare.
+Substrings of references are first looked up by trigram, which leaves few rows to compare.
 """
 
 import json
@@ -27,9 +27,9 @@ from node.trade_index.rows import PARTS, in_parts
 from node.trade_index.trades import IndexedTrade
 
 SECONDS_MAX = 3.0
-_STEPS = 20_000  # of SQLite, between two looks at the clock
+_STEPS = 20_000  # SQLite steps between timeout checks
 _LETTERS = 3
-_WAYS_MAX = 20  # in which a word may be meant, of those that letters are looked for
+_WAYS_MAX = 20  # the most alternatives of a word that are looked up by trigram
 _DAYS_BY_INDEX_MAX = 40
 _COMMON = 20_000  # trades
 _LAST = 2**63 - 1
@@ -77,7 +77,7 @@ class Found:
 
 
 def search(index: sqlite3.Connection, institution: str, asked: Search) -> Found:
-    """The trades of an institution that are as asked for. Raises SearchRefusedError."""
+    """Return a page of an institution's trades that match a query. Raises SearchRefusedError."""
     asked.check()
     limit = max(1, min(asked.limit, TRADES_MAX))
     query = _Query(index, institution, asked)
@@ -95,7 +95,7 @@ def search(index: sqlite3.Connection, institution: str, asked: Search) -> Found:
 
 
 def unknown(index: sqlite3.Connection, institution: str, words: Iterable[str]) -> Iterator[str]:
-    """Those of some words that no trade of an institution has."""
+    """Yield the search words that match none of an institution's trades."""
     for word in words:
         try:
             if not search(index, institution, Search(words=(word,), limit=1)).trades:
@@ -105,7 +105,7 @@ def unknown(index: sqlite3.Connection, institution: str, words: Iterable[str]) -
 
 
 class _Query:
-    """A search as a query of SQLite. Whatever a person has written is a value of it, never a part."""
+    """SQL builder for a search. User input only ever appears as bound values."""
 
     def __init__(self, index: sqlite3.Connection, institution: str, asked: Search) -> None:
         self._index = index
@@ -136,7 +136,7 @@ class _Query:
         if asked.is_silent is not None:
             self._add(_HAS_SPOKEN, not asked.is_silent, institution)
         if self._letters and (self._is_by_price or (asked.narrows and self._are_common())):
-            self._letters = []  # what else is asked for is seen sooner in the trades themselves
+            self._letters = []  # the other conditions are faster without trigrams
 
     def text(self) -> str:
         """The query; its last value is how many rows are wanted."""
@@ -275,13 +275,13 @@ def _day_in(word: str) -> date | None:
 
 
 def _letters_of(part: str) -> str:
-    """The letters of a part, each three that follow each other, as FTS5 asks for all of them."""
+    """Return an FTS5 query that requires all trigrams of a text."""
     threes = dict.fromkeys(part[at : at + _LETTERS] for at in range(len(part) - _LETTERS + 1))
     return " AND ".join('"{}"'.format(three.replace('"', '""')) for three in threes)
 
 
 def _any_of(values: Iterable[str], *columns: str) -> tuple[str, ...]:
-    """That one of some columns has one of some values."""
+    """Return the SQL condition and values for any of the columns having any of the values."""
     text = json.dumps(list(dict.fromkeys(values)))
     condition = " OR ".join(f"{column} IN (SELECT value FROM json_each(?))" for column in columns)  # noqa: S608 - as above
     return condition, *(text for _ in columns)

@@ -1,4 +1,4 @@
-"""How an agreed trade comes to settle: what custodians were told, and whether it would fail."""
+"""The status of an agreed trade's settlement instructions, and whether the trade would fail."""
 
 import json
 import sqlite3
@@ -32,14 +32,14 @@ _AMONG = """
 
 
 class Told(NamedTuple):
-    """How an instruction stands. is_stuck: somebody must act, or it will not settle."""
+    """The status of a settlement instruction. is_stuck: it will not settle unless somebody acts."""
 
     standing: str
     is_stuck: bool
 
 
 Standings = Mapping[tuple[str, str], Told]
-"""By account and role."""
+"""The status of a trade's settlement instructions, by account and role."""
 
 
 def filter_instructed(
@@ -53,7 +53,7 @@ def filter_instructed(
 
 
 def standings(store: sqlite3.Connection, trade: TradeSummary) -> Standings:
-    """How the last instruction of each fund and side stands, where the side has instructed one."""
+    """Read the status of a trade's latest instruction for each fund and side that has one."""
     rows = store.execute(_INSTRUCTED, (trade.broker, trade.investor, trade.id)).fetchall()
     roles = {trade.broker: "broker", trade.investor: "investor"}
     found = {

@@ -19,7 +19,7 @@ _TIME = "SELECT first, entries, time FROM main.archive WHERE first <= ? ORDER BY
 
 
 class IndexEntry(NamedTuple):
-    """A trade as the index keeps it."""
+    """A trade's summary with the derived data that the index stores for it."""
 
     summary: TradeSummary
     other: str | None  # id of its later half
@@ -53,14 +53,14 @@ def read_entries(store: sqlite3.Connection, trades: Sequence[StoredTrade]) -> It
 
 
 class Times:
-    """The ledger's time at positions, in microseconds. Those near each other mostly stand in one block."""
+    """Look-up of ledger time by position, which caches the last block read."""
 
     def __init__(self, store: sqlite3.Connection) -> None:
         self._store = store
         self._block = (0, 0, 0)
 
     def at(self, position: int) -> int:
-        """That of a position."""
+        """Return the ledger time at a position, in microseconds; 0 if unknown."""
         first, entries, time = self._block
         if not first <= position < first + entries:
             row = self._store.execute(_TIME, (position,)).fetchone()

@@ -1,4 +1,4 @@
-"""What the index gives: trades in lists, and how far it is filled."""
+"""The types that the trade index returns: listed trades, and its own progress."""
 
 from dataclasses import dataclass
 from datetime import date, datetime
@@ -17,11 +17,11 @@ class IndexedTrade(TradeSummary):
 
 @dataclass(frozen=True, slots=True)
 class Filled:
-    """How far the index is filled. complete_from: the trade date from which on all is in; None: all is in."""
+    """The completeness of the index. complete_from: the first fully indexed trade date; None if all are."""
 
     complete_from: date | None
 
     @property
     def is_whole(self) -> bool:
-        """Whether all trades of the store are in."""
+        """Whether the index holds all of the store's trades."""
         return self.complete_from is None

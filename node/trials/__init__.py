@@ -1,8 +1,8 @@
-"""What tries the product and is no part of it.
+"""Tools that exercise Yakujo; none of them is needed to run a node.
 
-demo        a day of three service providers on one machine
-practise    the other side of a client's trades, in a trial network
-bench       measurements
-drill       faults, and what must hold then
+demo        a trading day of three service providers on one machine
+practise    a simulated counterparty for a client in a trial network
+bench       benchmarks
+drill       injected faults, and the invariants that must hold afterwards
 ports       free ports for all of these
 """

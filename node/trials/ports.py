@@ -1,4 +1,4 @@
-"""Ports of this machine for a trial, which are still free when its servers start, or start again."""
+"""Allocation of local ports that are still free when a trial's servers start or restart."""
 
 import errno
 import fcntl
@@ -15,14 +15,14 @@ from typing import Final
 from node.setup.trial import page_port
 
 PORTS: Final = range(16_000, 32_000)
-"""Below those that systems give to outgoing connections, and above those of `yakujo init`."""
+"""The ports for trials: below the system's ephemeral ports, and above those of `yakujo init`."""
 
 _given: Final[set[int]] = set()  # the locks of a process do not keep out the process itself
 _one_at_a_time: Final = threading.Lock()
 
 
 def ports_in_a_row(count: int, among: range = PORTS) -> range:
-    """So many ports that nobody uses. No other trial is given one of them until this process ends."""
+    """Claim `count` consecutive free ports. No other trial gets them until this process ends."""
     firsts = range(among.start, among.stop - count + 1)
     begin = randbelow(len(firsts))  # so that trials of different users seldom meet, too
     with _one_at_a_time:
@@ -37,7 +37,7 @@ def ports_in_a_row(count: int, among: range = PORTS) -> range:
 
 
 def first_port_of_node(count: int = 3) -> int:
-    """For `yakujo init --port`: the first of so many in a row. That of the node's page is claimed too."""
+    """Claim consecutive ports and the page's port; return the first, for `yakujo init --port`."""
     while True:
         first = ports_in_a_row(count).start
         page = page_port(first)
@@ -57,7 +57,7 @@ def _is_unused(port: int) -> bool:
 
 
 def _claim(row: range) -> bool:
-    """Whether the ports are this process's now. The system frees its locks however the process ends."""
+    """Try to lock the ports for this process. The system frees the locks however the process ends."""
     try:
         fcntl.lockf(_claims(), fcntl.LOCK_EX | fcntl.LOCK_NB, len(row), row.start)
     except (BlockingIOError, PermissionError):
@@ -67,7 +67,7 @@ def _claim(row: range) -> bool:
 
 @cache
 def _claims() -> int:
-    """An empty file that all trials of a user have open: to lock its byte N is to claim port N."""
+    """Open the empty lock file that all of a user's trials share: locking byte N claims port N."""
     path = Path(tempfile.gettempdir(), f"yakujo-trial-ports-{os.getuid()}")
     try:
         return os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)

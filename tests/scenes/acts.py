@@ -1,4 +1,4 @@
-"""Acts of the scene's members and institutions, made and signed, and registers that have taken some."""
+"""Build signed governance acts for the test network, and network states with acts applied."""
 
 import datetime
 from typing import Any

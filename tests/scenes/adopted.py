@@ -1,4 +1,4 @@
-"""The markets that are shipped, as a network has them once its members have adopted them."""
+"""The shipped markets and calendars, as a network holds them after its members adopt them."""
 
 from datetime import date
 from functools import cache

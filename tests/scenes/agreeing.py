@@ -1,4 +1,4 @@
-"""Rules that the broker and the investor of the scene agree on: the document, and both sides' statements."""
+"""Build matching rules that the test broker and investor agree on, and both sides' statements."""
 
 from datetime import date
 from typing import Any

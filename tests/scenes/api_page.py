@@ -1,4 +1,4 @@
-"""Types what the conversation over the API shows into a shell beside a node, and gives its page as of now."""
+"""Run the documented API conversation's commands against a node, and regenerate its page."""
 
 import json
 import re

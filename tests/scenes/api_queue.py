@@ -1,4 +1,4 @@
-"""A store with a queue of deliveries, and the mailbox that clients of the API come to."""
+"""A store with a delivery queue, and the mailbox from which API clients fetch."""
 
 import asyncio
 import sqlite3
@@ -22,7 +22,7 @@ from node.store.store import STORE_FILE, Store
 
 
 class Queue:
-    """A store with a queue, and the mailbox in front of it."""
+    """A test store with a delivery queue, and the API mailbox that serves it."""
 
     def __init__(self, store: Store, questions: Questions) -> None:
         self._store = store

@@ -1,4 +1,4 @@
-"""A trial node with the API, and clients of it: a broker and an asset manager, who speak over HTTP alone."""
+"""A trial node with the API, and a broker and an asset manager that use only HTTP."""
 
 import http.client
 import json
@@ -33,7 +33,7 @@ RULES = {
 
 @dataclass(frozen=True)
 class Reply:
-    """What came back."""
+    """An HTTP response from the API."""
 
     status: int
     headers: dict[str, str]
@@ -52,7 +52,7 @@ class Reply:
 
 @dataclass
 class ApiClient:
-    """One client of the API. taken: the id of the last answer that it took. heard: all answers, in order."""
+    """A test client of the API. taken: the id of the last answer that it read. heard: all answers."""
 
     port: int
     token: str
@@ -139,7 +139,7 @@ class ApiNode:
 
 @dataclass
 class Serving(Daemon):
-    """A daemon that runs once its API is up as well."""
+    """A daemon that counts as running only once its API is up too."""
 
     port: int = 0
 

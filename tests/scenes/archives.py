@@ -1,4 +1,4 @@
-"""Nodes that do not run: keys, settings and an archive on disk, written as a replica writes it."""
+"""Build stopped nodes on disk: keys, settings and an archive, written as a replica writes it."""
 
 import sqlite3
 import tomllib
@@ -31,7 +31,7 @@ ROUNDS = 15
 
 @dataclass
 class Stopped:
-    """One member's node. folder: as an operator has it, with keys/ and network.toml."""
+    """The files of a member's node that is not running. folder: has keys/ and network.toml."""
 
     sp: str
     folder: Path

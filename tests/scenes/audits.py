@@ -1,4 +1,4 @@
-"""What tests of the audit need: the stores of three nodes after some trades, and whose keys to read with."""
+"""Helpers for audit tests: the stores of three nodes after some trades, and keys to read them."""
 
 import asyncio
 import shutil

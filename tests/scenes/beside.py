@@ -1,4 +1,4 @@
-"""A node's store as a command beside it reads it."""
+"""Read a node's store as a command in another process does."""
 
 from collections.abc import Iterator
 from contextlib import closing, contextmanager

@@ -1,4 +1,4 @@
-"""What people do in tests about trades, and how a node is told of it from outside."""
+"""Build user actions and trade notes for tests, and pass them to a node."""
 
 import sqlite3
 from contextlib import closing

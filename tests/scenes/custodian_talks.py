@@ -35,7 +35,7 @@ SHORT = {
 
 @dataclass
 class Talk:
-    """One conversation. number: makes its references its own."""
+    """One scripted settlement conversation. number: makes its references unique."""
 
     path: Path
     number: int
@@ -53,7 +53,7 @@ class Talk:
 
 @dataclass
 class Stage:
-    """A node and its clients. before: how much each had heard when the conversation began."""
+    """A node and clients that play conversations. before: each client's message count at the start."""
 
     node: Path
     parties: Parties

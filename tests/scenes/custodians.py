@@ -1,4 +1,4 @@
-"""Custodians that are instructed, by the standard that they read."""
+"""Settings of test custodians, by the message standard in which they are instructed."""
 
 from collections.abc import Mapping
 

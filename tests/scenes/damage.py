@@ -1,4 +1,4 @@
-"""Stores with something in them, and what disks and power cuts do to their files."""
+"""Build filled stores, and damage their files as disk faults and power cuts do."""
 
 import hashlib
 import shutil

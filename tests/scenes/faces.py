@@ -1,7 +1,7 @@
-"""One trade in the words of each format: written, read back, and compared.
+"""Write one trade in each format, read it back, and compare the results.
 
-A trade is here what a broker's figures and an asset manager's own have in common: terms and funds, however
-the messages are called and whatever they name beside.
+A trade here is the part that the broker's and the asset manager's messages have in common: terms and
+allocations, whatever the message types and their other fields.
 """
 
 import json

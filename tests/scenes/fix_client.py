@@ -1,4 +1,4 @@
-"""The client at the other end of a FIX session: a quickfix of its own."""
+"""A test client for FIX sessions that runs its own quickfix engine."""
 
 from contextlib import AsyncExitStack
 from pathlib import Path
@@ -8,7 +8,7 @@ from fix_peers import Inbox, deliver, free_port, report, running, session, value
 
 
 class Client:
-    """An engine that connects to us."""
+    """A quickfix initiator that connects to the link under test."""
 
     def __init__(self, folder: Path) -> None:
         port = free_port()

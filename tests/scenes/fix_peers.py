@@ -1,4 +1,4 @@
-"""Counterparts for tests of FIX sessions: a link that runs, an inbox, a client on bare bytes."""
+"""Helpers for FIX session tests: a running link, an inbox and a raw-socket client."""
 
 import asyncio
 import os
@@ -84,7 +84,7 @@ def kill_child(link: FixLink) -> int:
 
 @dataclass
 class Inbox:
-    """Stores what arrives, as a daemon would."""
+    """A stand-in for the daemon that records incoming messages."""
 
     arrivals: list[Arrival] = field(default_factory=list)
     rejects: list[tuple[str, bytes, bytes]] = field(default_factory=list)
@@ -136,7 +136,7 @@ async def deliver(link: FixLink, client: str, name: str, raw: bytes) -> None:
 
 
 class BareClient:
-    """A FIX engine that does as it is told: no checks, no sequence but its own, any bytes.
+    """A scripted FIX client that sends any bytes, checks nothing and keeps only its own sequence.
 
     slow_seconds: how far its clock is behind. is_awake: it answers test requests.
     """

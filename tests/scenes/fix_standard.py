@@ -1,4 +1,4 @@
-"""What a client's stock engine says of a message: quickfix with the dictionaries that it installs."""
+"""Validate FIX messages as a client's stock engine would: quickfix with its own dictionaries."""
 
 from functools import cache
 from typing import Any

@@ -1,4 +1,4 @@
-"""The client at the other end of a folder link."""
+"""A test client for the folder link."""
 
 from pathlib import Path
 from typing import Any
@@ -9,7 +9,7 @@ from adapters.links.folder.settings import FolderClient
 
 
 class Client:
-    """Drops a file for each message, and looks into its folder for what has come."""
+    """A client that drops a file for each message, and polls its folder for answers."""
 
     def __init__(self, folder: Path) -> None:
         folders = {f"{part}_folder": folder / part for part in ("in", "out", "error", "archive")}

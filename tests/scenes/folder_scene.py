@@ -1,4 +1,4 @@
-"""What tests of the folder link need: a client with folders, files that come in as a client brings them."""
+"""Helpers for folder link tests: a client's folders, and files dropped as a client drops them."""
 
 import asyncio
 import hashlib
@@ -30,7 +30,7 @@ async def never_too_large(oversized: Oversized) -> None:
 
 
 class Store:
-    """What a daemon does with arrivals, in memory."""
+    """An in-memory stand-in for the daemon that records incoming files."""
 
     def __init__(self) -> None:
         self.arrivals: list[Arrival] = []

@@ -1,4 +1,4 @@
-"""Blocks that a test puts on the ledger itself, as an SP that it plays or a malicious member would."""
+"""Put blocks on the ledger directly from a test, acting as an SP or as a malicious member."""
 
 from contextlib import suppress
 from datetime import date
@@ -54,7 +54,7 @@ async def applied(scene: Scene, *blocks: bytes) -> None:
 
 
 class Archived(NamedTuple):
-    """An entry of a counted block. entry: decoded; None where it is none."""
+    """An entry of a counted block in the archive. entry: decoded; None if it is not a valid entry."""
 
     position: int
     sp: str

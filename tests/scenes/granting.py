@@ -1,4 +1,4 @@
-"""Grants by which sp3 is let into what the broker and the investor have said."""
+"""Build grants that give sp3 access to the broker's and the investor's submissions."""
 
 from forging import entries
 from founding import INVESTOR, keys_of

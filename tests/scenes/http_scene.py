@@ -1,4 +1,4 @@
-"""An HTTP server alone, with routes that show what it does, and raw requests to it."""
+"""A standalone HTTP server with test routes, and helpers for raw requests to it."""
 
 import asyncio
 import json
@@ -24,7 +24,7 @@ SECONDS_MAX = 20
 
 
 class Handlers:
-    """What the routes of these tests do."""
+    """The request handlers of the test routes."""
 
     def __init__(self) -> None:
         self.go_on = asyncio.Event()
@@ -73,7 +73,7 @@ class Handlers:
 
 
 class Server:
-    """One that runs. port: where."""
+    """A running test HTTP server, with methods that send requests to its port."""
 
     def __init__(
         self, port: int, handlers: Handlers, task: asyncio.Task[None], http: HttpServer | None = None

@@ -1,4 +1,4 @@
-"""A setr.027 of an asset manager about one fund, of which a test changes what it is about."""
+"""Build an asset manager's setr.027 for one fund, with the values that a test overrides."""
 
 from mapping_scene import codec, given_for, mapping
 

@@ -1,4 +1,4 @@
-"""JSON Schema, as much of its language as the project's published schemas use."""
+"""A validator for the subset of JSON Schema that the project's published schemas use."""
 
 import re
 from collections.abc import Iterator

@@ -1,11 +1,11 @@
-"""Each batch decided twice, by judges and by the writer itself: what they write is equal, row by row.
+"""Decide each batch twice, by match workers and by the writer, and compare the rows that they write.
 
     decided = decide_twice(monkeypatch)
-    ...                                     nodes with judges: a difference ends the node
-    assert decided.entries                  that judges have decided
+    ...                                     nodes with match workers: a difference stops the node
+    assert decided.entries                  the workers did decide entries
     assert decided.slow_queries() == {}
 
-The writer's own rows are kept, so that all goes on as without judges.
+The writer's own rows are kept, so the node behaves as it would without workers.
 """
 
 import re
@@ -51,7 +51,7 @@ _WHOLE_TABLE = re.compile(
 
 @dataclass
 class Decided:
-    """entries: how many judges have decided. plans: how SQLite answers each query of theirs."""
+    """The number of entries that match workers decided, and SQLite's plans for their queries."""
 
     entries: int = 0
     plans: dict[str, list[str]] = field(default_factory=dict)

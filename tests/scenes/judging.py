@@ -1,4 +1,4 @@
-"""Judges and a reader in the process of a test: in virtual time, and through all faults of its nodes."""
+"""Run match workers and a reader inside the test's process, in virtual time and through node faults."""
 
 import asyncio
 import pickle
@@ -17,10 +17,10 @@ from node.setup.settings import NodeSettings
 
 
 class WorkerHere:
-    """One that is told what it would be told in a process of its own, in the same form.
+    """An in-process worker that gets the same requests, in the same form, as a worker process.
 
-    make: makes it once it is asked. answer: what it answers. takes: the seconds before it begins, and before
-    it is heard.
+    make: builds the worker on the first request. answer: computes a response. takes: the seconds before it
+    starts, and before its response arrives.
     """
 
     begun = 1

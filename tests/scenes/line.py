@@ -1,4 +1,4 @@
-"""One node's own line to the ledger, which can be cut."""
+"""One node's connection to the ledger, which a test can cut."""
 
 from collections.abc import AsyncGenerator
 
@@ -6,7 +6,7 @@ from node.ledger.ledger import Answerer, Finding, Ledger, LedgerUnavailableError
 
 
 class Line:
-    """A node.ledger.ledger.Ledger. is_cut: what this node says does not arrive; it still hears."""
+    """A Ledger for one node. is_cut: the node's writes are lost, but it can still read."""
 
     def __init__(self, ledger: Ledger) -> None:
         self.is_cut = False

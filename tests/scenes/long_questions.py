@@ -1,4 +1,4 @@
-"""Questions for a process of its own, which imports them from here."""
+"""Test queries for a separate process, which imports them from this module."""
 
 from node.inspection.view import View
 

@@ -1,4 +1,4 @@
-"""What a run of the nodes is made of, all drawn from one seed: who sends what when, and what goes wrong."""
+"""Plan a simulation from one seed: which client sends what and when, and which faults occur."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -23,7 +23,7 @@ CLIENTS = {BROKER: "broker", INVESTOR: "investor", RIVAL: "rival"}
 
 @dataclass(frozen=True)
 class Sent:
-    """What a client sends: after so many seconds from what it sent before. refused: by its own SP."""
+    """A message that a client sends, `after` seconds from its last. refused: its own SP rejects it."""
 
     after: float
     raw: bytes
@@ -33,11 +33,11 @@ class Sent:
 
 @dataclass(frozen=True)
 class Plan:
-    """A run. served: institutions by SP. sends: by SP and client.
+    """The plan of one simulation run. served: institutions by SP. sends: by SP and client.
 
-    deaths: by SP, each with seconds until the node is started again. turns: by SP, when it sees the next day
-    begin. wait: of the relationships' rules. backup: whether clients hear at one SP of what they sent at
-    another.
+    deaths: crashes by SP, each with the seconds until the restart. turns: by SP, when it sees the next day
+    begin. wait: that of the relationships' rules. backup: whether clients get answers at one SP to messages
+    that they sent to another.
     """
 
     seed: int

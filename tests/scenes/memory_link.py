@@ -7,9 +7,9 @@ from adapters.link import ClientAwayError, Delivery, Link, Receive, Refusals
 
 
 class MemoryLink(Link):
-    """A link in this process, for all clients of a node. It keeps what it was sent.
+    """An in-process link for all clients of a node, which records the messages sent through it.
 
-    away: clients that cannot be reached. refuses, after_send: raise what a fault before or after raises.
+    away: unreachable clients. refuses, after_send: hooks that raise a fault before or after a send.
     """
 
     def __init__(self) -> None:

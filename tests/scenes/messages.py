@@ -1,4 +1,4 @@
-"""What clients of the scene send: one trade as a broker reports it and as an investor does."""
+"""Sample client messages: one trade as the test broker reports it and as the investor does."""
 
 
 def report(reference: str, **said: str) -> bytes:

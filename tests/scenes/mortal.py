@@ -1,4 +1,4 @@
-"""Nodes that die at chosen steps of their work and are started again, as a supervisor does."""
+"""Crash nodes at chosen steps of their work, and restart them as a supervisor would."""
 
 import asyncio
 import sqlite3
@@ -14,11 +14,11 @@ from node.store.store import Job, Result, Store, StoreError
 
 
 class CrashError(StoreError):
-    """A simulated death. It is a `StoreError`, because a node survives every other exception."""
+    """A simulated crash. It is a `StoreError`, because a node survives every other exception."""
 
 
 class Moment(StrEnum):
-    """When, around a write, a node dies."""
+    """The point, relative to a store write, at which a node crashes."""
 
     BEFORE = "before"  # nothing of it is on disk
     INSIDE = "inside"  # its work was done and is rolled back
@@ -30,7 +30,7 @@ Death = tuple[int, Moment]
 
 
 class MortalStore(Store):
-    """A store whose node dies around its write number `at`, from 1; 0: never."""
+    """A store that crashes its node around write number `at`, counted from 1; 0 means never."""
 
     def __init__(self, path: Path, at: int = 0, moment: Moment = Moment.BEFORE) -> None:
         super().__init__(path)

@@ -16,7 +16,7 @@ NATS = Path(sys.executable).parent / "nats-server"
 
 @dataclass
 class Broker:
-    """One on a free port, which keeps what it is given through a restart. settings: more of mosquitto's."""
+    """An MQTT broker on a free port that persists across restarts. settings: extra mosquitto ones."""
 
     folder: Path
     settings: str = "allow_anonymous true"

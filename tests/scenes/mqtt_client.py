@@ -1,4 +1,4 @@
-"""The client at the other end of an MQTT broker."""
+"""A test client for the MQTT link."""
 
 import asyncio
 from contextlib import AsyncExitStack
@@ -12,7 +12,7 @@ IN, OUT = "funds/orders", "funds/answers"
 
 
 class Client:
-    """Publishes its messages, and hears answers, on a broker that it starts."""
+    """A client that starts an MQTT broker, publishes its messages there and receives answers."""
 
     def __init__(self, folder: Path) -> None:
         self._broker = Broker(folder)

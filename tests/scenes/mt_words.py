@@ -1,4 +1,4 @@
-"""What clients on SWIFT MT send and hear."""
+"""Build the SWIFT MT messages that test clients send, and read those that they receive."""
 
 import re
 

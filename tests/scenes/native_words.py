@@ -1,4 +1,4 @@
-"""What clients of the scene say in FIX 4.4 and ISO 20022: requests, acceptances, consents."""
+"""Build test clients' FIX 4.4 and ISO 20022 messages: requests, acceptances and consents."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Runs a plan: real nodes on a ledger in memory, in virtual time, until nothing is on its way any more."""
+"""Run a simulation plan with real nodes, an in-memory ledger and virtual time, until nothing is pending."""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -28,9 +28,9 @@ _ON_DISK = " UNION ".join(f"SELECT 1 FROM {table} WHERE block = ?1" for table in
 
 
 class TracedLedger(MemoryLedger):
-    """A ledger that notes when what was said, and sees to it that it may be said.
+    """An in-memory ledger that records when each block is appended, and checks that it is allowed.
 
-    trace: seconds, and which block of whom. bodies: of each block, by the same name.
+    trace: the time, name and author of each block. bodies: each block's body, by the same name.
     """
 
     def __init__(self, plan: Plan) -> None:

@@ -1,4 +1,4 @@
-"""The page of a node without the node, and a browser that keeps cookies and sends forms as browsers do."""
+"""Serve a node's web page without the node, with a test browser that keeps cookies and posts forms."""
 
 import asyncio
 import re
@@ -35,7 +35,7 @@ QUICK = Cost(ln=4, r=1, p=1)
 
 @dataclass(frozen=True)
 class Shown:
-    """What a browser gets."""
+    """An HTTP response as the test browser receives it."""
 
     status: int
     text: str
@@ -49,7 +49,7 @@ class Shown:
 
 @dataclass
 class Browser:
-    """One browser. at: where it connects to. headers: what it sends with everything."""
+    """A test browser. at: the address that it connects to. headers: sent with every request."""
 
     session: ClientSession
     at: str
@@ -105,7 +105,7 @@ class Browser:
 
 @dataclass
 class Page:
-    """The page, served."""
+    """A node's web page, served on a local port."""
 
     site: Site
     sign_ins: SignIns

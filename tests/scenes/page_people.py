@@ -1,4 +1,4 @@
-"""People of the scene who open the page, without files of their own."""
+"""Test users of the web page, who need no files on disk."""
 
 from collections.abc import Mapping
 from pathlib import Path

@@ -30,7 +30,7 @@ AT = datetime(2026, 11, 20, 6, 36, tzinfo=UTC)  # 15:36 in Tokyo
 
 @dataclass
 class Seen:
-    """A node's page."""
+    """A renderer of a node's page views that needs no server."""
 
     site: Site
     changes: Changes

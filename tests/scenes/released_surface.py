@@ -1,7 +1,7 @@
-"""Compares two surfaces that scripts/surface.py recorded: what a program relied on and does not find.
+"""Compare two public surfaces recorded by scripts/surface.py, and list the incompatible changes.
 
-What is given to Yakujo may be more than it was; what Yakujo tells may be more, too. A program goes on as long
-as all that it gave is taken, and all that it read is there and is of the same type.
+Yakujo may accept more input and return more output than before. A program keeps working as long as all its
+input is still accepted, and all the output that it read is still there with the same type.
 """
 
 import ast

@@ -1,4 +1,4 @@
-"""What clients have heard of results, other contracts, and a clock that waits for the test."""
+"""Helpers for tests of released results: reported outcomes, other contracts and a manual clock."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -17,7 +17,7 @@ from node.replica.assembly import MakeHandlers, handlers_for
 
 @dataclass
 class Clock:
-    """Seconds as the test has them. looks: how often a node has asked."""
+    """A clock that the test sets, in seconds. looks: how often a node has read it."""
 
     now: float = 0.0
     looks: int = 0

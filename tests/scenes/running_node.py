@@ -25,7 +25,7 @@ PATIENCE_SECONDS = 60.0  # on a machine that others use too
 
 @dataclass(frozen=True)
 class Ended:
-    """What a command printed, and its exit code."""
+    """The output and exit code of a finished command."""
 
     returncode: int
     stdout: str

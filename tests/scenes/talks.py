@@ -1,7 +1,7 @@
-"""Conversations in plain text: what two sides say to each other, and what each must hear.
+"""Play plain-text conversations, which list what two sides send and what each must receive.
 
-All of a folder are played at once in one network, each on a trade date of its own. Who speaks FIX writes
-fields divided by "|".
+All conversations in a folder run at once in one network, each on its own trade date. FIX fields are separated
+by "|".
 """
 
 import re
@@ -31,7 +31,7 @@ WHO = ("broker", "manager", "custodian")
 
 @dataclass
 class Talk:
-    """One conversation. number: makes its references and its trade date its own."""
+    """One scripted conversation. number: makes its references and its trade date unique."""
 
     path: Path
     number: int

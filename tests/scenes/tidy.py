@@ -1,4 +1,4 @@
-"""The rules of tidiness, each a function from a source to what breaks it; test_tidy.py applies them."""
+"""The code style rules, each a function that lists a source's violations; test_tidy.py applies them."""
 
 import ast
 import fnmatch

@@ -1,10 +1,10 @@
-"""Days of trades in a store, told by the contract alone: what figures are counted of, without a network.
+"""Fill a store with days of trades through the contract alone, for statistics tests without a network.
 
     days = Days(path)
     days.say(BROKER, {"notice": "N1"}, at="10:00:00")
     days.report()
 
-Every entry is a block of its own, whose ledger time is what the test says.
+Every entry is its own block, with the ledger time that the test gives.
 """
 
 import hashlib
@@ -47,9 +47,9 @@ def calculated(name: str, **said: Any) -> list[dict[str, Any]]:
 
 @dataclass
 class Days:
-    """A store that is filled. rules: of all relationships. day: of entries, where not said otherwise.
+    """A store that a test fills with trades. rules: of all relationships. day: the default day.
 
-    markets: of the network.
+    markets: those of the network.
     """
 
     path: Path

@@ -1,4 +1,4 @@
-"""Trades in few words: messages, the arithmetic that everyone checks, and a contract applied in memory."""
+"""A shorthand for test trades: their messages, their arithmetic, and a contract applied in memory."""
 
 import hashlib
 from dataclasses import dataclass, field

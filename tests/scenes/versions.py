@@ -1,4 +1,4 @@
-"""What tests of contract versions share: votes on them, and what nodes have made of what they read."""
+"""Helpers for tests of contract versions: activation votes, and the results that nodes derived."""
 
 from collections.abc import Mapping
 from typing import Any

@@ -25,7 +25,7 @@ BY_THE_CLOCK = {
 
 
 class Leap(selectors.SelectSelector):
-    """Instead of waiting for so many seconds, moves the clock on by them. now: seconds since the start."""
+    """A selector that advances the virtual clock instead of waiting. now: seconds since the start."""
 
     now = 0.0
 
@@ -53,7 +53,7 @@ class NumberedTask(asyncio.Task[Any]):
 
 
 class VirtualLoop(asyncio.SelectorEventLoop):
-    """The loop. What asks for a thread is done at once."""
+    """An event loop in virtual time. Work meant for a thread runs at once."""
 
     def __init__(self) -> None:
         self._leap = Leap()
@@ -83,9 +83,9 @@ def run(main: Coroutine[Any, Any, Any]) -> Any:
 
 
 class VirtualStore(MortalStore):
-    """A store that commits after a while that `chance` decides, and all that waits together.
+    """A store that commits all pending writes together, after a delay drawn from `chance`.
 
-    What waits when its node dies may be lost: nobody was told that it is on disk.
+    Writes that are pending when the node crashes may be lost, as none was reported as durable.
     """
 
     def __init__(self, path: Path, chance: Random, at: int = 0, moment: Moment = Moment.BEFORE) -> None:

@@ -1,10 +1,10 @@
-"""What tests start of Yakujo, such as nodes and FIX engines, is forked from a process that has imported it.
+"""Speed up tests by forking Yakujo processes, such as nodes and FIX engines, from a preloaded one.
 
     warm.begin()    from now on `yakujo` starts so, whoever starts it: subprocess, asyncio, a drill, a demo
 
-To import is nine tenths of what a node's start costs. All else is as ever: each is a process of its own, and
-a child of whoever started it. What is given other Python variables than this process has starts as usual, and
-so does everything with YAKUJO_TESTS_COLD=1, and outside Linux.
+Imports are nine tenths of a node's start time. Nothing else changes: each is a separate process, and a child
+of its starter. A process with other Python variables than this one starts normally, as does every process
+with YAKUJO_TESTS_COLD=1 or outside Linux.
 """
 
 import ctypes
@@ -38,7 +38,7 @@ ROOM: Final = " " * 1_000  # for the command that a process shows, which may be 
 
 
 class Source:
-    """The process that forks, as others see it. channel: to it; if not given, it is started when needed."""
+    """A handle to the preloaded process that forks. Without a `channel` it is started on demand."""
 
     def __init__(self, channel: socket.socket | None = None) -> None:
         self._channel = channel

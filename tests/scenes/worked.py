@@ -1,4 +1,4 @@
-"""Worked examples of tests/golden/worked: what two sides say and what follows; README.md there tells how."""
+"""Load the worked examples of tests/golden/worked, whose README.md explains their form."""
 
 import csv
 import tomllib
@@ -29,7 +29,7 @@ LINKS = {"links": {"client_order": "O1"}}
 
 @dataclass(frozen=True)
 class Worked:
-    """One example: what each side says first, in few words (tests/scenes/trades.py), and then, in order."""
+    """A worked example: each side's first submission in shorthand, later steps, and the results."""
 
     rules: Rules
     broker: list[dict[str, Any]]

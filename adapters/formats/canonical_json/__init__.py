@@ -1,1 +1,1 @@
-"""The canonical layout itself, as JSON."""
+"""The canonical JSON format, which needs no mapping."""

@@ -1,9 +1,9 @@
-"""The canonical layout itself as a format, JSON as docs/canonical.schema.json has it: no mapping is needed.
+"""The canonical JSON format of docs/canonical.schema.json, which needs no mapping.
 
-    decode(raw)     one Decoded, its text whole under TEXT; what is no JSON is a problem
-    submitted(text) what it says: {"messages": [...]}, or all that is wrong, told at JSON pointers (RFC 6901)
+`decode` returns one Decoded with the whole text under TEXT; invalid JSON is a problem. `parse_submission`
+returns the messages of {"messages": [...]}, or all problems, located by JSON pointers (RFC 6901).
 
-Sender and source of a submission are not given: the node knows them.
+A submission does not state its sender and source: the node knows them.
 """
 
 import json
@@ -36,16 +36,16 @@ _MESSAGES = Annotated[tuple[Message, ...], Field(min_length=1, max_length=MESSAG
 
 
 class Submitted(Canonical):
-    """What a client says at once. All of its messages hold, or none."""
+    """The messages that a client submits together. All of them are accepted, or none."""
 
     messages: _MESSAGES
 
 
 class CanonicalJson:
-    """The codec. Pure."""
+    """The pure codec of submissions in canonical JSON."""
 
     def decode(self, raw: bytes) -> tuple[Decoded, ...]:
-        """The one submission in `raw`."""
+        """Check that `raw` is JSON within the limits, and return its text as one message."""
         try:
             text = raw.decode("utf-8-sig")  # RFC 8259 lets a reader pass over a byte order mark
         except UnicodeDecodeError as error:
@@ -74,7 +74,7 @@ class CanonicalJson:
         return (Decoded(SUBMISSION, {TEXT: text}),)
 
     def encode(self, messages: Sequence[Decoded]) -> bytes:
-        """The text of one message."""
+        """Return the JSON text of exactly one message as bytes."""
         [message] = messages
         text = message.fields[TEXT]
         assert isinstance(text, str)
@@ -84,9 +84,9 @@ class CanonicalJson:
 def submitted(
     text: str, role: str, own: Party
 ) -> tuple[tuple[Message, ...], tuple[Problem, ...], dict[str, Any]]:
-    """The messages, all problems, and the document as it stands; one of the first two is empty.
+    """Parse a submission into its messages or its problems (never both), and the JSON document.
 
-    role: "broker" or "investor", the sender's: where a message leaves this party out, it is `own`.
+    role: the sender's, "broker" or "investor". A message that omits this party gets `own`.
     """
     document = _tree(text)
     if isinstance(document, list) or (isinstance(document, dict) and "messages" not in document):
@@ -114,7 +114,7 @@ def submitted(
 
 
 def _no_dates(given: Any, read: Any, *steps: str) -> Iterator[Problem]:
-    """Texts that are read as dates, and have another form: "0" would be a day in 1970."""
+    """Report texts that were read as dates but are not YYYY-MM-DD: "0" would be a day in 1970."""
     if isinstance(given, dict):
         for name, value in given.items():
             yield from _no_dates(value, read[name], *steps, name)
@@ -127,7 +127,7 @@ def _no_dates(given: Any, read: Any, *steps: str) -> Iterator[Problem]:
 
 
 def pointed(document: dict[str, Any], problem: Problem) -> Problem:
-    """A problem at a canonical place of a message, told at its JSON pointer in the submission."""
+    """Return the problem with its canonical path translated to a JSON pointer into the submission."""
     steps = [step for step in re.split(r"[./]", problem.path) if step]
     messages = document.get("messages", ())
     known = [n for n, message in enumerate(messages) if _at(message, steps) == problem.value]
@@ -136,7 +136,7 @@ def pointed(document: dict[str, Any], problem: Problem) -> Problem:
 
 
 def _problems(error: ValidationError, document: Any) -> Iterator[Problem]:
-    """Each fault of the layout at its place; the name of a kind within it is pydantic's, and left out."""
+    """Convert validation errors to problems, dropping the kind that pydantic adds to each path."""
     faults = error.errors(include_url=False, include_input=False)
     above = {fault["loc"][:length] for fault in faults for length in range(len(fault["loc"]))}
     for fault in faults:
@@ -170,7 +170,7 @@ _SENTENCES = {  # the text is valid JSON here
 
 
 def _at(value: Any, steps: Sequence[str]) -> Any:
-    """What stands at a place, as text where it is no list and no object; None where nothing does."""
+    """Return the value at a path, as text unless it is a list or an object; None if it is absent."""
     for step in steps:
         if isinstance(value, dict):
             value = value.get(step)
@@ -182,7 +182,7 @@ def _at(value: Any, steps: Sequence[str]) -> Any:
 
 
 class _OddError(Exception):
-    """JSON that readers may take in several ways."""
+    """JSON that different parsers may interpret differently."""
 
     def __init__(self, text: str, value: str) -> None:
         super().__init__(text)
@@ -190,7 +190,7 @@ class _OddError(Exception):
 
 
 def _tree(text: str) -> Any:
-    """Raises JSONDecodeError, _OddError."""
+    """Parse JSON strictly. Raises JSONDecodeError or _OddError."""
     return json.loads(text, object_pairs_hook=_object, parse_constant=_constant, parse_int=_integer)
 
 

@@ -1,4 +1,4 @@
-"""The canonical layout in a client's file: it has no settings and needs no mappings."""
+"""Client settings of the canonical JSON format, which has no options and needs no mappings."""
 
 from collections.abc import Mapping
 from typing import Any, ClassVar, Literal
@@ -10,7 +10,7 @@ from adapters.formats.canonical_json.format import SUBMISSION, CanonicalJson
 
 
 class CanonicalSettings(FormatSettings):
-    """The canonical layout as JSON."""
+    """The settings of a client that uses canonical JSON."""
 
     unmapped: ClassVar[str] = SUBMISSION
 
@@ -18,5 +18,5 @@ class CanonicalSettings(FormatSettings):
 
     @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
-        """One for all that is submitted."""
+        """Return the one codec for all submissions."""
         return CanonicalJson()

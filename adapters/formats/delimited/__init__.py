@@ -1,1 +1,1 @@
-"""CSV, TSV and their relatives."""
+"""The format of CSV, TSV and other delimited files, and of Excel workbooks."""

@@ -1,7 +1,7 @@
-"""What all rows of one message say alike, such as the price of a block, where people spell it unlike.
+"""Reconcile a value that all rows of one message share, such as the price of a block.
 
-A row may leave it out, or say "n/a" or "same as above": the others say it. Two spellings of one word, number
-or date are one value. Of all others the one that fewer rows have is a problem.
+A row may omit the value, or hold "n/a" or "same as above": the other rows supply it. Two spellings of a word,
+number or date count as one value. Where values really differ, the rarer one is a problem.
 """
 
 import unicodedata
@@ -28,7 +28,7 @@ _AS_OTHERS: Final = frozenset(
 
 
 def agreed(cells: Cells) -> str | None:
-    """The text that all rows mean; None where they mean several things."""
+    """Return the value that all rows share, in its commonest spelling; None if they conflict."""
     said = Counter(text for _, text in cells if _plain(text) not in _AS_OTHERS)
     if len({_meaning(text) for text in said}) > 1:
         return None
@@ -37,7 +37,7 @@ def agreed(cells: Cells) -> str | None:
 
 
 def disagreeing(column: str, cells: Cells) -> Iterator[Problem]:
-    """A problem for each row that says something else than most, or than the first."""
+    """Yield a problem for each row whose value differs from the majority's, or in a tie the first's."""
     texts = [text for _, text in cells if _plain(text) not in _AS_OTHERS]
     often = Counter(map(_meaning, texts))
     expected = max(
@@ -57,7 +57,7 @@ def disagreeing(column: str, cells: Cells) -> Iterator[Problem]:
 
 @lru_cache(maxsize=1024)  # the rows of a message have most values in common
 def same(text: str) -> str:
-    """Alike for all spellings of one value, also of a code."""
+    """Return a comparison key that is equal for all spellings of one value or code."""
     found = _meaning(text)
     return _plain(text).rstrip(".。") if isinstance(found, str) else str(found)
 
@@ -67,7 +67,7 @@ def _plain(text: str) -> str:
 
 
 def _meaning(text: str) -> object:
-    """What a text says, however it is spelt. A number that begins with a zero, or has letters, is a name."""
+    """Return a text's value regardless of spelling. Digits with a leading zero or letters stay text."""
     if text[:1] != "0" or text[1:2] in ("", "."):
         number = plain_number(text)
         if number.replace(".", "", 1).removeprefix("-").isdecimal():

@@ -1,8 +1,8 @@
-"""What a cell says, as people and spreadsheets write it, and how a text goes out so that they keep it.
+"""Normalize incoming cells, and escape outgoing ones so that spreadsheets do not alter them.
 
-A spreadsheet makes a number of 0001, a date of 1-2, and runs what begins with =. As ="0001" it shows a text
-as it is. Such a cell is read as the text within: a client may copy it from an answer into its next file.
-What only dresses a text, as **bold** or <b>bold</b>, is no part of it.
+A spreadsheet turns 0001 into a number and 1-2 into a date, and runs text that begins with =. It shows ="0001"
+unchanged. Such a cell is read as the inner text, as a client may copy it from an answer into its next file.
+Markup around a text, such as **bold** or <b>bold</b>, is dropped.
 """
 
 import html
@@ -27,12 +27,12 @@ _WRAPPED: Final = (
 _ENDS: Final = re.compile(r"^(?:<br ?/?>|&nbsp;|\s)+|(?:<br ?/?>|&nbsp;|\s)+$", re.IGNORECASE)
 _AS_TEXT: Final = re.compile(r'="((?:[^"]|"")*)"', re.DOTALL)
 QUOTES: Final = ("'‘’‚‛", "“”„‟″＂«»")
-"""What people, word processors and programs write for the usual quote, each with those that go with it."""
+"""The marks that people and programs write for the standard quote: single ones, then double ones."""
 _SINGLE, _DOUBLE = QUOTES[0], QUOTES[1] + '"'
 _QUOTED: Final = re.compile(
     "|".join(rf"[{marks}](?:[^{marks}]|\b[{marks}]\b)*[{marks}]" for marks in (_SINGLE, _DOUBLE))
 )
-"""A text in quotes that its file has as a part of the cell. One within it stands between letters: O'Neil."""
+"""A cell whose quotes are part of its text. An inner quote must stand between letters: O'Neil."""
 _MARKS: Final = frozenset(_SINGLE + _DOUBLE)
 _PREFIXED: Final = re.compile(r"'(?=[=+\-@0-9])")
 _NARROW: Final = {0x3000: " "} | {wide: wide - 0xFEE0 for wide in range(0xFF01, 0xFF5F)}
@@ -46,7 +46,7 @@ _CHANGED: Final = re.compile(
 
 
 def said_in(cell: str) -> str:
-    """What a cell says: letters and digits in full width as plain ones, without what nobody sees in it."""
+    """Return a cell's text in half width, without markup, quotes, outer spaces or invisible marks."""
     if cell.isascii():  # as most are
         if cell.isalnum() or (cell and cell[0] in _PLAIN and cell[-1] in _PLAIN):
             return cell
@@ -61,7 +61,7 @@ def _said_beyond_ascii(cell: str) -> str:
 
 
 def _bare(cell: str) -> str:
-    """A cell without outer spaces, as the text that it shows."""
+    """Return the text that a stripped cell displays."""
     if cell and (cell[0] in _DRESSED or cell[-1] in _DRESSED):
         cell = _undressed(cell)
     if cell[:1] == "=" and (as_text := _AS_TEXT.fullmatch(cell)):
@@ -78,7 +78,7 @@ def _bare(cell: str) -> str:
 
 
 def _undressed(cell: str) -> str:
-    """A text without what shows it in bold, in colour or with spaces, where that is around all of it."""
+    """Strip bold, colour and spacing markup that encloses the whole text."""
     if len(cell) > _FORMULA_CHARACTERS_MAX:  # such a text goes out as it is, and is read back so
         return cell
     text = _ENDS.sub("", _COLOUR.sub("", cell))
@@ -89,7 +89,7 @@ def _undressed(cell: str) -> str:
 
 
 def kept_as_text(cell: str) -> str:
-    """The cell in the form in which a spreadsheet shows it as it is, and `said_in` reads it back."""
+    """Escape a cell so that a spreadsheet shows it unchanged and `said_in` reads it back."""
     if _NUMBER.fullmatch(cell) or (not _CHANGED.fullmatch(cell) and said_in(cell) == cell):
         return cell
     if len(cell) > _FORMULA_CHARACTERS_MAX:

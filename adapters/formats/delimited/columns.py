@@ -1,4 +1,4 @@
-"""Where the columns of a file stand, and a row's cells under them."""
+"""The column positions of a delimited file, and the fitting of rows to them."""
 
 import re
 from dataclasses import dataclass, replace
@@ -14,14 +14,14 @@ _TAIL: Final = re.compile(r"[0-9]{3}(?:\.[0-9]*)?\s*")
 
 @dataclass(frozen=True, slots=True)
 class FileHeader:
-    """places: column to its place in a row, from 0. width: cells of a row, unknown columns included.
+    """The column positions of one delimited file, and other facts needed to read its rows.
 
-    cells: of the header's own row, with those behind its last name. needed: places that each row fills.
-    pointed: places where a program has written each whole number as 12.0, codes among them.
-    own: places that say something of one row alone, where several are one message. lead: the place by which
-    rows around the list are told from trades. title: what the header has there; empty without a header.
-    commas: why a comma of the file may stand before decimals; empty where none does.
-    is_counted: a line below the rows counts them. Without a header, no other line is told from a trade.
+    places: each column's index, from 0. width: cells per row, unknown columns included. cells: cells in the
+    header row, trailing empty ones included. needed: indexes that every row fills. pointed: indexes where a
+    program wrote every whole number, even a code, as 12.0. own: indexes of per-row values in a message of
+    several rows. lead: the index that tells trades from other rows. title: the header's text there; empty
+    without a header. commas: why a comma may be a decimal mark; empty if it cannot. is_counted: a last line
+    counts the rows; without a header, all other lines are taken as trades.
     """
 
     places: dict[str, int]
@@ -37,14 +37,14 @@ class FileHeader:
 
     @property
     def pointed_columns(self) -> list[str]:
-        """The columns that stand at `pointed`."""
+        """The names of the columns in which every whole number is written like 12.0."""
         return [name for name, place in self.places.items() if place in self.pointed] if self.pointed else []
 
 
 def fitted(row: DelimitedRow, header: FileHeader) -> DelimitedRow:
-    """A row with a cell for each column, where it is certain that it lacks or adds nothing but empty ones.
+    """Pad or trim a row to the header's width, if only empty cells are certainly missing or extra.
 
-    Else it keeps its cells: one may have moved into another's place.
+    Otherwise return the row unchanged, because a cell may have shifted into another column.
     """
     cells, width = row.cells, header.width
     if len(cells) == width or row.problem is not None:
@@ -59,7 +59,7 @@ def fitted(row: DelimitedRow, header: FileHeader) -> DelimitedRow:
 
 
 def _lacks_nothing(row: DelimitedRow, header: FileHeader) -> bool:
-    """Whether a short row has all that its message needs. One that takes a trade back needs little."""
+    """Return whether a short row has all that its message needs. A cancellation needs few cells."""
     cells, needed = row.cells, header.needed
     if ILLEGIBLE.search("".join(cells)):
         return False
@@ -70,7 +70,7 @@ def _lacks_nothing(row: DelimitedRow, header: FileHeader) -> bool:
 
 
 def may_have_moved(row: DelimitedRow, header: FileHeader) -> bool:
-    """Whether 1,000 may stand in a row without quotes, so that all behind it is one place too far."""
+    """Return whether an unquoted number such as 1,000 may have shifted a row's later cells right."""
     filled = max((place for place, cell in enumerate(row.cells) if cell.strip()), default=0)
     if header.needed and filled == max(header.needed):
         return False  # else the last cell that each row fills would be missing
@@ -80,9 +80,9 @@ def may_have_moved(row: DelimitedRow, header: FileHeader) -> bool:
 
 
 def _has_number_for_remark(row: DelimitedRow, header: FileHeader) -> bool:
-    """Whether a delimiter too many may have pushed the last amount of a row under the remarks.
+    """Return whether an extra delimiter may have pushed a row's last amount into the remarks.
 
-    The cell that it made is then empty, in the midst of the others.
+    The extra delimiter then leaves an empty cell among the others.
     """
     at = next((at for name, at in header.places.items() if plain_name(name) in REMARKS), 0)
     is_number = row.cells[at].strip().replace(",", "").isdecimal()

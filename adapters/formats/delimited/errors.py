@@ -1,4 +1,4 @@
-"""Errors that a spreadsheet shows in the place of a value: nobody knows what the cell would say."""
+"""Detect cells that show a spreadsheet error, such as #N/A or ####, in place of a value."""
 
 import re
 from collections.abc import Collection, Iterator
@@ -15,17 +15,17 @@ _TOO_NARROW: Final = re.compile(r"#{3,}")
 
 
 def may_show_errors(text: str) -> bool:
-    """Whether a text of one or more cells has what errors begin with."""
+    """Check quickly whether the text of one or more cells may contain a spreadsheet error."""
     return "#" in text or "Err:" in text or "＃" in text or "Ｅｒｒ：" in text
 
 
 def is_error(text: str) -> bool:
-    """Whether a cell shows an error."""
+    """Return whether a cell shows a spreadsheet error, such as #N/A or ####."""
     return may_show_errors(text) and bool(_ERROR.fullmatch(text) or _TOO_NARROW.fullmatch(text))
 
 
 def errors_in(row: DelimitedRow, header: FileHeader, left_out: Collection[str]) -> Iterator[Problem]:
-    """A problem for each error in a row, but for those in some columns and in remarks."""
+    """Yield a problem for each spreadsheet error in a row, except in `left_out` and remark columns."""
     for column, place in header.places.items():
         text = "".join(row.cells[place : place + 1]).strip()
         if is_error(text) and column not in left_out and plain_name(column) not in REMARKS:
@@ -33,7 +33,7 @@ def errors_in(row: DelimitedRow, header: FileHeader, left_out: Collection[str]) 
 
 
 def error_at(column: str, text: str, line: int) -> Problem:
-    """What is wrong with a cell that shows an error."""
+    """Build the problem for a cell that shows a spreadsheet error."""
     said = "the spreadsheet shows an error here: correct the cell's formula"
     if _TOO_NARROW.fullmatch(text):
         said = "the column was too narrow to show the value: make it wider, and save the file again"

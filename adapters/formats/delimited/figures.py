@@ -1,7 +1,7 @@
-"""Numbers that can be read in two ways: 200,000 in a file with 2845,5, and 2.02611E+14 for a reference.
+"""Detect ambiguous numbers: 200,000 in a file that also has 2845,5, or 2.02611E+14 as a reference.
 
-What one number shows holds for the whole file: whoever writes one decimal comma writes others. So it is noted
-in the first look over the file, and each section knows it.
+One decimal comma suggests that the whole file uses them. This is therefore recorded in the first pass over
+the file and given to each section.
 """
 
 import re
@@ -35,7 +35,7 @@ _POWER: Final = re.compile(r"\s*-?[0-9](?:\.[0-9]+)?[Ee]\+[0-9]{2,3}\s*")
 
 
 def with_points(row: DelimitedRow, header: FileHeader, layout: DelimitedLayout) -> DelimitedRow:
-    """The row with decimal points, and nothing between thousands, in the columns of `decimal_comma`."""
+    """Convert a row's `decimal_comma` columns, in place, to decimal points without separators."""
     for name in layout.decimal_comma:
         at = header.places.get(name, len(row.cells))
         if at < len(row.cells) and not (isinstance(row, SheetRow) and at in row.exact):
@@ -44,13 +44,13 @@ def with_points(row: DelimitedRow, header: FileHeader, layout: DelimitedLayout) 
 
 
 def with_comma(number: str) -> str:
-    """A number as such a column has it: 2845,5."""
+    """Replace a number's decimal point with a comma: 2845.5 becomes 2845,5."""
     found = _POINT.fullmatch(number)
     return f"{found[1]},{found[2]}" if found else number
 
 
 def columns_with_comma(columns: Sequence[Sequence[str]]) -> list[int]:
-    """Which columns of a sample have numbers, if some of these have a decimal comma for certain: 2845,5."""
+    """Return the indexes of a sample's numeric columns, if any of them surely has a decimal comma."""
     numbers = [at for at, cells in enumerate(columns) if _may_have_commas(cells)]
     return numbers if any(_DECIMAL_COMMA.fullmatch(cell) for at in numbers for cell in columns[at]) else []
 
@@ -88,7 +88,7 @@ def doubt_decimal_marks(
 
 
 def pointed(cell: str) -> str:
-    """A number such as 2.845,50 as 2845.50; another text as it is."""
+    """Convert a number such as 2.845,50 to 2845.50. Any other text is returned unchanged."""
     found = _WITH_COMMA.fullmatch(cell.strip())
     if found is None:
         return cell
@@ -98,9 +98,9 @@ def pointed(cell: str) -> str:
 
 
 class DecimalCommas:
-    """Notes, row by row, whether a file may write decimals behind a comma.
+    """A detector that checks, row by row, whether a file may use decimal commas.
 
-    is_foreign: it has semicolons where its mapping has none, as spreadsheets write that know a decimal comma.
+    is_foreign: the file has semicolons, as from spreadsheets with decimal commas, and its mapping does not.
     """
 
     def __init__(self, header: FileHeader, layout: DelimitedLayout, *, is_foreign: bool) -> None:
@@ -110,7 +110,7 @@ class DecimalCommas:
         self._has_points = not is_foreign
 
     def note(self, row: DelimitedRow) -> None:
-        """One more row."""
+        """Examine one more row for decimal commas and decimal points."""
         if self._seen:
             return
         text = "\n".join(row.cells)
@@ -121,7 +121,7 @@ class DecimalCommas:
 
     @property
     def cause(self) -> str:
-        """Why a comma may stand before decimals; empty where none does."""
+        """The reason why a comma may be a decimal mark in this file; empty if there is none."""
         if self._has_others:
             return "other columns have a decimal comma"
         if self._seen:
@@ -137,7 +137,7 @@ class DecimalCommas:
 
 
 def ambiguous(row: DelimitedRow, header: FileHeader, references: Collection[str]) -> Iterator[Problem]:
-    """A problem for each number that may be a thousand times another, as `header.commas` says why."""
+    """Yield a problem for each number whose comma or point may mark either decimals or thousands."""
     for column, cell, _ in _matching(_DECIMAL_COMMA, row, header):
         text = f"not a plain number: {why_no_number('0,5')}"
         yield build_problem(field=column, value=cell, rule=Rule.MALFORMED, text=text, line=row.line)
@@ -153,7 +153,7 @@ def ambiguous(row: DelimitedRow, header: FileHeader, references: Collection[str]
 
 
 def rounded(row: DelimitedRow, header: FileHeader) -> Iterator[Problem]:
-    """A problem for each number, code or reference of which a spreadsheet has kept the first digits alone."""
+    """Yield a problem for each cell that a spreadsheet rounded to a form such as 2.02611E+14."""
     text = (
         "a power of ten, which spreadsheets round: show the cell as a number, or a code as text, "
         "with all its digits"
@@ -165,7 +165,7 @@ def rounded(row: DelimitedRow, header: FileHeader) -> Iterator[Problem]:
 def _matching(
     pattern: re.Pattern[str], row: DelimitedRow, header: FileHeader
 ) -> Iterator[tuple[str, str, re.Match[str]]]:
-    """The columns whose cell is such a number, but for remarks."""
+    """Yield the columns, other than remarks, whose cell matches the pattern."""
     for column, place in header.places.items():
         cell = "".join(row.cells[place : place + 1]).strip()
         if (found := pattern.fullmatch(cell)) and plain_name(column) not in REMARKS:

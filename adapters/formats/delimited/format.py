@@ -1,11 +1,11 @@
-"""The format of delimited files: CSV, TSV, Excel workbooks and their relatives, as one layout describes them.
+"""The codec of delimited files: CSV, TSV, Excel workbooks and the like, as described by a layout.
 
-Decoded.fields is flat, {column: text}, for a layout without groups. With `group_by` the rows of one group
-are one message: {"@line": …, each column of group_by and shared: text, "rows": [{"@line": …, column: text,
-…}, …]}. "@line" is the physical line where the row starts.
+Decoded.fields is flat, {column: text}, for a layout without groups. With `group_by` the rows of one group are
+one message: {"@line": …, each column of group_by and shared: text, "rows": [{"@line": …, column: text, …},
+…]}. "@line" is the physical line where the row starts.
 
-A bad row spoils its own group alone. Where it cannot be told which group a bad row belongs to, the whole
-file is refused: any group might be lacking that row.
+A bad row invalidates only its own group. If its group cannot be determined, the whole file is rejected,
+because any group might be missing that row.
 """
 
 import codecs
@@ -49,12 +49,12 @@ from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortene
 
 _NUL: Final = "\0"
 _HIDING: Final = (Rule.UNDECODABLE, Rule.MALFORMED)
-"""Rules that a cell breaks of which nobody knows what it says."""
+"""The rules broken by a cell whose value cannot be known."""
 
 _NEEDED_MIN: Final = 4  # columns of a list in which a line with a note is told from a trade
 
 GETA: Final = "〓"
-"""What Japanese print sets for a character that it lacks. cp932 has it."""
+"""The Japanese printer's substitute for a missing character, which cp932 can encode."""
 
 _BYTE_ORDER_MARK: Final = "\ufeff"
 
@@ -66,50 +66,50 @@ _JIS_TWINS: Final = str.maketrans(
 
 
 class Delimited:
-    """The codec of one kind of delimited file."""
+    """The codec of CSV, TSV or Excel files of one layout."""
 
     def __init__(self, layout: DelimitedLayout) -> None:
         self._layout = layout
 
     def decode(self, raw: bytes) -> tuple[Decoded, ...]:
-        """One Decoded per row or group of rows; one without fields where the whole file is refused."""
+        """Decode a message per row or group of rows; a rejected file gives one without fields."""
         try:
             return tuple(self._messages_below(*self._listed(raw)))
         except FileRefusedError as refused:
             return (Decoded(self._layout.name, {}, _capped(refused.problems)),)
 
     def survey(self, file: BinaryIO) -> Survey:
-        """See SectionedFormat. A workbook is packed."""
+        """Find where a large file can be cut into sections. Workbooks are compressed and not cut."""
         head = file.read(SAMPLE_BYTES)
         depends = self._layout.told_by_meaning or bool(self._layout.told_by_sign)
         is_whole = depends or is_workbook(head) or bool(in_utf_32(head))
         return Survey() if is_whole else surveyed(file, self._layout)
 
     def decode_section(self, section: Section, raw: bytes) -> tuple[Decoded, ...]:
-        """See SectionedFormat."""
+        """Decode the messages in one section of a large file. See SectionedFormat."""
         try:
             return tuple(self._messages_below(*rows_of_section(section, raw, self._layout)))
         except FileRefusedError as refused:
             return (Decoded(self._layout.name, {}, _capped(refused.problems)),)
 
     def encode(self, messages: Sequence[Decoded]) -> bytes:
-        """A file with a line per row of `messages`, the columns in the layout's order, absent ones empty.
+        """Encode messages as a file with a line per row, in the layout's column order.
 
-        A character that the encoding lacks becomes "〓"; `losses` tells of each.
+        Absent columns are empty. A character that the encoding lacks becomes "〓"; `losses` reports each.
         """
         return written(messages, self._layout)
 
     def joined(self, files: Sequence[bytes]) -> bytes:
-        """See JoiningFormat: the header stands once."""
+        """Concatenate encoded files into one with a single header. See JoiningFormat."""
         header = self.encode(())
         return header + b"".join(file.removeprefix(header) for file in files)
 
     def losses(self, messages: Sequence[Decoded]) -> list[Problem]:
-        """What `encode` cannot say of `messages`: a Problem per cell, with the line of the file going out."""
+        """Return a problem, with its output line, for each cell that `encode` cannot write in full."""
         return losses_of(messages, self._layout)
 
     def _listed(self, raw: bytes) -> tuple[FileHeader, list[DelimitedRow]]:
-        """The header and the rows of trades. Raises FileRefusedError."""
+        """Read the header and the trade rows. Raises FileRefusedError."""
         if is_workbook(raw):
             return read_header(rows_of_workbook(raw, self._layout), self._layout)
         if encoding := in_utf_32(raw):
@@ -135,9 +135,9 @@ class Delimited:
 
 @dataclass(slots=True)
 class _Reading:
-    """One row as fields; `sound` where its cells surely stand under their own columns.
+    """One row as fields. `sound` is true if its cells are certainly under the right columns.
 
-    may_show_errors: whether to look for errors of a spreadsheet in its cells.
+    may_show_errors: whether to check its cells for spreadsheet errors.
     """
 
     line: int
@@ -167,7 +167,7 @@ def _reading(row: DelimitedRow, header: FileHeader, layout: DelimitedLayout) -> 
 
 
 def _check_cells(reading: _Reading, row: DelimitedRow, header: FileHeader, layout: DelimitedLayout) -> None:
-    """Note a problem for each cell on which nobody can rely."""
+    """Add a problem for each unreliable cell of a row."""
     text = "".join(row.cells)
     if not text.isprintable() and ILLEGIBLE.search(text):
         _make_legible(reading)
@@ -183,7 +183,7 @@ def _check_cells(reading: _Reading, row: DelimitedRow, header: FileHeader, layou
 
 
 def _doubts(row: SheetRow, header: FileHeader, layout: DelimitedLayout) -> Iterator[Problem]:
-    """A problem for each cell of a workbook that matters and on which nobody can rely."""
+    """Yield a problem for each unreliable workbook cell that matters."""
     common = {*layout.group_by, *layout.shared}
     told: set[str] = set()
     for column, place in ((WHOLE_ROW, -1), *header.places.items()):
@@ -238,7 +238,7 @@ def _make_legible(reading: _Reading) -> None:
 def _grouped(
     readings: list[_Reading], header: FileHeader, layout: DelimitedLayout
 ) -> Iterable[list[_Reading]]:
-    """The readings by key, in order of first rows. Raises FileRefusedError where one has no place."""
+    """Group rows by key, in order of appearance. Raises FileRefusedError if a row fits no group."""
     sound_keys = {_key(reading, layout) for reading in readings if reading.sound}
     # With the key in front of all else, no cell lost or added behind it can have moved it.
     key_leads = {header.places[column] for column in layout.group_by} == set(range(len(layout.group_by)))
@@ -292,7 +292,7 @@ def _no_place(reading: _Reading, layout: DelimitedLayout) -> Problem:
 
 
 def _stray(group: list[_Reading], layout: DelimitedLayout) -> Decoded | None:
-    """What is wrong with a line that may be a note, or a trade that was cut off behind its first cell."""
+    """Reject a line with one filled cell: it may be a note, or a trade that was cut off."""
     needed = layout.must_have if layout.header else ()
     if len(group) > 1 or len(needed) < _NEEDED_MIN:
         return None
@@ -320,7 +320,7 @@ def _group_message(group: list[_Reading], layout: DelimitedLayout) -> Decoded:
 
 
 def _of_funds(group: list[_Reading], layout: DelimitedLayout) -> list[_Reading]:
-    """The rows that say something of their own. Above them one may be about the whole message alone."""
+    """Return a group's allocation rows, without a first row that has only shared values."""
     shared = {LINE, *layout.group_by, *layout.shared}
     if len(group) == 1 or not layout.continued_by:
         return group
@@ -330,7 +330,7 @@ def _of_funds(group: list[_Reading], layout: DelimitedLayout) -> list[_Reading]:
 
 
 def _unshared(group: list[_Reading], layout: DelimitedLayout) -> Iterator[Problem]:
-    """Give all rows of a group one text in each shared column; a problem for each that says otherwise."""
+    """Give a group's rows one text in each shared column, and yield a problem for each conflict."""
     sound = [reading for reading in group if reading.sound]
     if not sound:
         return
@@ -363,7 +363,7 @@ def _capped(problems: Sequence[Problem]) -> tuple[Problem, ...]:
 
 
 def written(messages: Sequence[Decoded], layout: DelimitedLayout) -> bytes:
-    """The file. An asserted bug where a cell is not text."""
+    """Encode messages as the bytes of a delimited file. Asserts that every cell is text."""
     rows = [[*layout.columns]] if layout.header else []
     rows += [[_kept(cell, layout) for cell in cells] for _, cells in _rows(messages, layout)]
     text = "".join(_line([_sayable(cell, layout) for cell in cells], layout) for cells in rows)
@@ -373,7 +373,7 @@ def written(messages: Sequence[Decoded], layout: DelimitedLayout) -> bytes:
 
 
 def losses_of(messages: Sequence[Decoded], layout: DelimitedLayout) -> list[Problem]:
-    """A Problem per cell that loses characters and per field that has no column."""
+    """Return a problem for each outgoing cell that loses characters and each field without a column."""
     problems: list[Problem] = []
     line = 2 if layout.header else 1
     for fields, cells in _rows(messages, layout):
@@ -384,7 +384,7 @@ def losses_of(messages: Sequence[Decoded], layout: DelimitedLayout) -> list[Prob
 
 
 def _rows(messages: Sequence[Decoded], layout: DelimitedLayout) -> Iterator[tuple[Fields, list[str]]]:
-    """Each row going out: its fields, those of its message included, and its cells in the layout's order."""
+    """Yield each outgoing row's fields, those of its message included, and its ordered cells."""
     for message in messages:
         common = {name: value for name, value in message.fields.items() if name != ROWS}
         rows = message.fields.get(ROWS, [{}])

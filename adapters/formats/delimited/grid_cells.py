@@ -1,10 +1,10 @@
-"""The cells of a table as its file has them, before any column has a meaning."""
+"""The raw cells of a table, before any column is given a meaning."""
 
 from dataclasses import dataclass
 from typing import Final, Literal
 
 COLUMNS_MAX: Final = 200
-"""Filled columns of a grid."""
+"""The maximum number of filled columns in a grid."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""Where the columns of a delimited file stand: as its header says, or the layout where there is none."""
+"""Find and check the columns of a delimited file, from its header or else from its layout."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -37,7 +37,7 @@ _NAMES = re.compile(
     r"(?:銘柄|ファンド|証券会社|ブローカー|発行体|運用会社|委託会社|投信)名称?"
     r"|(?:security|stock|instrument|issuer|fund|account|broker|company)(?:name|description)"
 )
-"""Columns with what people call something whose code stands beside."""
+"""Columns with the name of something whose code is in another column."""
 _MADE_NUMBER = re.compile(r"[1-9][0-9]*\.0")
 
 
@@ -48,9 +48,9 @@ def read_header(
     has_commas: bool = True,
     is_foreign: bool = False,
 ) -> tuple[FileHeader, list[DelimitedRow]]:
-    """The header and the rows of trades below it. Raises FileRefusedError where the header is wrong.
+    """Return a file's header and the trade rows below it. Raises FileRefusedError for a bad header.
 
-    has_commas: whether a cell can have one. is_foreign: see DecimalCommas.
+    has_commas: whether any cell can contain a comma. is_foreign: see DecimalCommas.
     """
     if not rows:
         raise FileRefusedError(_empty("The file is empty; if you have nothing to send, send no file."))
@@ -81,7 +81,7 @@ def read_header(
 def _trades_in(
     rows: Sequence[DelimitedRow], header: FileHeader, layout: DelimitedLayout
 ) -> list[DelimitedRow]:
-    """The rows of a list without those that belong to no trade, once what these tell is found true."""
+    """Return only the trade rows, after checking the totals and counts in the other rows."""
     width, claims, body = header.width, Claims(), list[DelimitedRow]()
     for row in rows:
         if says_nothing(row, header):
@@ -94,13 +94,13 @@ def _trades_in(
 
 
 def without_header(layout: DelimitedLayout) -> FileHeader:
-    """Where the columns stand in a file whose layout alone says it."""
+    """Build the column positions of a file without a header row from its layout."""
     places = {column: place for place, column in enumerate(layout.columns)}
     return FileHeader(places, len(layout.columns), len(layout.columns), is_counted=layout.counted)
 
 
 def named_in(first: DelimitedRow, layout: DelimitedLayout) -> tuple[list[str], FileHeader]:
-    """The names in a header's row, and where the known ones stand."""
+    """Return the column names in a header row, and the positions of the known ones."""
     width = max((place for place, cell in enumerate(first.cells, start=1) if cell.strip()), default=0)
     known = plain_columns(layout.columns)
     names = [column_of(cell, layout.columns, known) or cell.strip() for cell in first.cells[:width]]
@@ -116,21 +116,21 @@ def named_in(first: DelimitedRow, layout: DelimitedLayout) -> tuple[list[str], F
 def check_header(
     first: DelimitedRow, names: list[str], layout: DelimitedLayout, is_filled: Callable[[int], bool]
 ) -> None:
-    """Raise FileRefusedError where the header is wrong. is_filled: whether rows tell anything by a place."""
+    """Raise FileRefusedError for a bad header. is_filled: whether a column index holds any data."""
     empty = {place for place in strange_in(names, layout) if not is_filled(place)}
     if problems := _problems(first, names, layout, empty):
         raise FileRefusedError(*problems)
 
 
 def no_rows() -> Problem:
-    """What is wrong with a file that has a header alone."""
+    """Build the problem for a file that has a header but no rows."""
     return _empty("The file has a header but no rows; if you have nothing to send, send no file.")
 
 
 def place_of_header(rows: Sequence[DelimitedRow], layout: DelimitedLayout) -> int:
-    """The row that names the most columns; the first where none does.
+    """Return the index of the row that names the most known columns, or 0 if none does.
 
-    In a workbook's header of two rows, merged cells give the lower one the names of the upper one too.
+    In a workbook's two-row header, merged cells give the lower row the names of the upper one too.
     """
     first = known_names(rows[0].cells, layout)
     if rows[0].problem is None and len(first) >= max(len(layout.must_have), 1):
@@ -141,7 +141,7 @@ def place_of_header(rows: Sequence[DelimitedRow], layout: DelimitedLayout) -> in
 
 
 def strange_in(names: Sequence[str], layout: DelimitedLayout) -> set[int]:
-    """The places of the columns that are not known, and of those that have the name of an earlier one."""
+    """Return the indexes of unknown columns and of columns that repeat an earlier name."""
     return {at for at, name in enumerate(names) if name not in layout.columns or name in names[:at]}
 
 
@@ -150,7 +150,7 @@ def _is_filled(rows: Sequence[DelimitedRow], place: int, names: Sequence[str]) -
 
 
 def tells_by(row: DelimitedRow, place: int, names: Sequence[str], before: int) -> bool:
-    """Whether a row tells anything by a strange column. before: how many rows stand above it."""
+    """Return whether a row has data in an unknown or repeated column. before: the rows above it."""
     cell = "".join(row.cells[place : place + 1]).strip()
     if not cell or not names[place]:
         return bool(cell) and not is_counter(cell, before)
@@ -160,18 +160,18 @@ def tells_by(row: DelimitedRow, place: int, names: Sequence[str], before: int) -
 
 
 def is_counter(cell: str, before: int) -> bool:
-    """Whether a cell says how many rows stand before its own, or with it: programs write such a column."""
+    """Return whether a cell is just its row's number, from 0 or 1. before: the rows above it."""
     return cell.strip() in (str(before), str(before + 1))
 
 
 def pointed_in(row: DelimitedRow, header: FileHeader) -> tuple[int, ...]:
-    """The places where a row has a whole number with a point."""
+    """Return the indexes at which a row has a whole number written like 12.0."""
     places = header.places.values()
     return tuple(at for at in places if at < len(row.cells) and _MADE_NUMBER.fullmatch(row.cells[at]))
 
 
 def still_pointed(row: DelimitedRow, places: tuple[int, ...]) -> tuple[int, ...]:
-    """Those of `places` where another row has nothing else."""
+    """Keep the indexes in `places` at which this row is empty or also has a number like 12.0."""
     told = "".join
     return tuple(
         at for at in places if not (cell := told(row.cells[at : at + 1])) or _MADE_NUMBER.fullmatch(cell)
@@ -181,7 +181,7 @@ def still_pointed(row: DelimitedRow, places: tuple[int, ...]) -> tuple[int, ...]
 def _problems(
     first: DelimitedRow, names: list[str], layout: DelimitedLayout, empty: set[int]
 ) -> list[Problem]:
-    """empty: the places of strange columns that tell nothing, so that nothing is lost with them."""
+    """List a header's problems. empty: extra columns without data, which can safely be ignored."""
     if first.problem is not None:
         return [first.problem]
     known = set(layout.columns)

@@ -1,4 +1,4 @@
-"""What a client's delimited files look like: the settings of one kind of file, as its mapping states them."""
+"""The layout of a client's delimited files, as its mapping states it under [layout]."""
 
 from collections.abc import Sequence
 from typing import Annotated, Final, Literal, Self
@@ -17,10 +17,10 @@ ColumnName = Annotated[str, StringConstraints(min_length=1, max_length=128)]
 
 
 class DelimitedLimits(BaseModel):
-    """How much one file may hold. A file over any of them is refused whole.
+    """The size limits of one delimited file. A file over any of them is rejected whole.
 
-    bytes_max: the file. rows_max: rows that hold any text, the header not counted.
-    columns_max: cells of one row. characters_max: one cell, after decoding.
+    bytes_max: per file. rows_max: non-empty rows, not counting the header. columns_max: cells per row.
+    characters_max: per cell, after decoding.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -32,31 +32,30 @@ class DelimitedLimits(BaseModel):
 
 
 class DelimitedLayout(BaseModel):
-    """One kind of delimited file. Raises pydantic's ValidationError where its settings are at odds.
+    """The layout of one kind of delimited file. Inconsistent settings raise a ValidationError.
 
-    name: what the file is called in Decoded.message.
-    columns: every column that is known. With a header they are found by name, in any order; without one
-        they are the file's columns by position. Files going out have them in this order.
-    delimiter, quote: one character each; an empty quote means that the client's files know no quoting.
-    encoding: "utf-8" and "utf-8-sig" both read a byte order mark, only the latter writes one.
-    newline: of files going out; any of CR LF, LF and CR is read.
-    spreadsheet: text that a spreadsheet would change, such as 0001 or =1+2, goes out as ="0001".
-    header: the first line that holds any text names the columns.
-    required: columns that the header must name. Whether a row must fill them is for the mapping to say.
-    unknown_columns: what to do with a header's column that `columns` lacks.
-    group_by: rows that are equal in these columns, wherever they stand in the file, are one message. None:
-        each row is a message of its own. These columns are required and each row fills them.
-    shared: columns that say the same in each row of a group, such as the price of a block.
-    told_by_meaning: group_by is no name of a message, but what was traded. Rows that mean the same there are
-        one message, however they spell it, and an empty cell is missing in its own message alone.
-    told_by_sign: a column such as the quantity, whose minus means a sale. Rows with a minus there, and rows
-        without, are never one message.
-    alike: by column, texts that mean the same as another one there: {"売買": {"買付": "買"}}.
-    continued_by: a column of single rows, such as the fund. A row that has it, and nothing in group_by, goes
-        on with the message of the row above: people write once what holds for several rows.
-    decimal_comma: columns whose numbers have a comma before the decimals, and points between thousands.
-    counted: below the rows stands a line that counts them. Without it, later ones may be lost.
-    counted_besides: how many other lines such a line counts as well, such as the header and its own.
+    name: the file's name in Decoded.message.
+
+    columns: all known columns, in the order of outgoing files. They are found by name, in any order, or by
+    position if there is no header. required: columns that the header must name; the mapping decides whether a
+    row must fill them. unknown_columns: how to treat a header's column that `columns` lacks. header: the
+    first non-empty line names the columns.
+
+    delimiter, quote: one character each; an empty quote disables quoting. encoding: "utf-8" and "utf-8-sig"
+    both read a byte order mark, only the latter writes one. newline: for outgoing files; CR LF, LF and CR are
+    all read. spreadsheet: write text that a spreadsheet would alter, such as 0001 or =1+2, as ="0001".
+    decimal_comma: columns with a comma before the decimals and points between thousands.
+
+    group_by: rows that are equal in these columns, anywhere in the file, form one message; if empty, each
+    row does. These columns are required and filled in every row. shared: columns that are equal in all rows
+    of a group, such as a block's price. told_by_meaning: group_by holds trade terms, not a reference; rows
+    with equal values form one message however they are spelt, and an empty cell affects only its own
+    message. told_by_sign: a column, such as the quantity, whose minus means a sale; rows with and without a
+    minus are never one message. alike: synonyms by column: {"売買": {"買付": "買"}}. continued_by: a per-row
+    column, such as the fund; a row that fills it and none of group_by continues the message above.
+
+    counted: a line below the rows counts them; without it, lost last rows go unnoticed. counted_besides: how
+    many other lines that count includes, such as the header and itself.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -133,7 +132,7 @@ class DelimitedLayout(BaseModel):
 
     @property
     def must_have(self) -> tuple[str, ...]:
-        """The columns without which a file cannot be read, in the layout's order."""
+        """The columns that a file must have, required or grouping, in the layout's order."""
         return tuple(name for name in self.columns if name in self.required or name in self.group_by)
 
 

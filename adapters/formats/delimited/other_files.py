@@ -1,4 +1,4 @@
-"""Files of another kind that come as a list: whoever sends one hears what it is, and what to send instead."""
+"""Recognize PDF, HTML and other files sent in place of a table, and advise what to send instead."""
 
 import re
 from typing import Final
@@ -28,7 +28,7 @@ _KINDS: Final = (
 
 
 def refuse_other_files(raw: bytes) -> None:
-    """Raise FileRefusedError where `raw` begins as no list does."""
+    """Raise FileRefusedError if `raw` starts like a PDF, web page, image or other non-table file."""
     text = raw[:_HEAD_BYTES].replace(b"\0", b"").lstrip(b"\xef\xbb\xbf\xff\xfe \t\r\n")
     for begins, kind in _KINDS:
         if re.match(begins, text, re.IGNORECASE):

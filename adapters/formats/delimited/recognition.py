@@ -1,7 +1,7 @@
-"""In which characters a file is written and what parts its cells, whatever its mapping says of them.
+"""Detect the character set, delimiter and quoting of a file, which may differ from its mapping's.
 
-People save one list in several ways. The right reading is the one in which the header has the known columns.
-The layout's own characters and delimiter come first, and others where these find less.
+Users save the same table in several ways. The right dialect is the one in which the header has the known
+columns. The layout's character set and delimiter are tried first, and others if these find fewer.
 """
 
 import codecs
@@ -21,7 +21,7 @@ from adapters.formats.delimited.cells import QUOTES
 from adapters.formats.delimited.layout import DelimitedLayout
 
 HEADER_ROWS_MAX: Final = 50
-"""How far below the first row with text a header may stand."""
+"""The number of non-empty rows that are searched for a header."""
 
 SAMPLE_BYTES: Final = 1 << 16
 _MARKS: Final = (
@@ -61,26 +61,26 @@ REMARKS: Final = frozenset(
         ),
     )
 )
-"""Plain names of columns for people alone."""
+"""Normalized names of remark columns, which only people read."""
 
 _UNIT: Final = re.compile(
     r"[\[(【〔](?:円|株|口|yen|jpy|shares|units|必須|任意|半角|required|optional|yyyy/mm/dd|yyyymmdd|yyyy-mm-dd)[\])】〕]$"
 )
-"""What a name may have behind it. Not 千円, which makes other numbers of them, and no other currency."""
+"""Suffixes allowed after a column name. Not 千円, which scales the numbers, nor another currency."""
 
 _CIRCLED: Final = "①②③④⑤⑥⑦⑧⑨⑩⑪⑫⑬⑭⑮⑯⑰⑱⑲⑳"
 _SIGNS: Final = "*※●○◎■◆★☆"
 _DRESSED: Final = re.compile(
     rf"""^(?:="{{0,3}}|"{{1,3}}|\(?[0-9]{{1,3}}[.):]|[{_SIGNS}#])|(?:"{{1,3}}|[{_SIGNS}▼▲▽△▾▴:]{{1,3}})$"""
 )
-"""What else stands around a plain name: its number, the mark of a filter or of what must be filled in."""
+"""Other decoration of a column name: its number, a filter mark or a mark for required columns."""
 
 
 @dataclass(frozen=True, slots=True)
 class DelimitedDialect:
-    """encoding: a name that Python's codecs know. names: how many known columns it finds in one row.
+    """The detected encoding (a Python codec), delimiter and quoting of a delimited file.
 
-    is_spaced: spaces stand between delimiters and quotes. marks: what cells stand in instead of quotes.
+    names: known columns found in one row. is_spaced: spaces surround quotes. marks: non-standard quotes.
     """
 
     encoding: str
@@ -90,29 +90,29 @@ class DelimitedDialect:
     marks: str = ""
 
     def has_commas(self, piece: bytes, layout: DelimitedLayout) -> bool:
-        """Whether a cell in a piece of the file can have a comma: between commas only a quoted one."""
+        """Return whether a cell in this part of the file can contain a comma, as a quoted one can."""
         is_plain = self.delimiter == "," and layout.quote and not self.marks
         return not is_plain or layout.quote.encode() in piece
 
     def is_foreign(self, layout: DelimitedLayout) -> bool:
-        """Whether it has semicolons, as spreadsheets with a decimal comma write, and its mapping has none."""
+        """Return whether the file has semicolons, unlike its layout: a hint of decimal commas."""
         return self.delimiter == ";" != layout.delimiter
 
 
 def plain_name(name: str) -> str:
-    """A column's name without spaces and line ends, and without differences of width and letter case."""
+    """Normalize a column name: drop white space, and ignore character width and letter case."""
     return "".join(unicodedata.normalize("NFKC", UNSEEN.sub("", name)).split()).casefold()
 
 
 @lru_cache(maxsize=256)
 def plain_columns(columns: tuple[str, ...]) -> Mapping[str, str]:
-    """The columns by their plain names; two that differ in nothing else are found by their exact names."""
+    """Map normalized names to columns, omitting columns whose normalized names collide."""
     plain = [plain_name(column) for column in columns]
     return {name: column for name, column in zip(plain, columns, strict=True) if plain.count(name) == 1}
 
 
 def in_utf_32(raw: bytes) -> str:
-    """The codec of a file that has four bytes for each character; empty for others."""
+    """Return the codec's name if the file is in UTF-32, else an empty string."""
     head = raw[: min(len(raw), _HEAD_BYTES) // 4 * 4]
     for encoding in _IN_UTF_32 if b"\0\0" in head else ():
         if "\0" not in (_decoded(head, encoding, "strict") or "\0"):
@@ -121,7 +121,7 @@ def in_utf_32(raw: bytes) -> str:
 
 
 def without_wrong_mark(raw: bytes) -> bytes:
-    """`raw` without the mark of UTF-8, where a program has put it before other characters."""
+    """Remove a UTF-8 byte order mark from a file that is not really in UTF-8."""
     if not raw.startswith(codecs.BOM_UTF8):
         return raw
     sample = _whole_lines(raw[:SAMPLE_BYTES])
@@ -130,7 +130,7 @@ def without_wrong_mark(raw: bytes) -> bytes:
 
 
 def recognised(raw: bytes, layout: DelimitedLayout) -> DelimitedDialect:
-    """How `raw` is to be read: as the layout says, unless the bytes say otherwise."""
+    """Detect a file's encoding, delimiter and quoting, preferring those of its layout."""
     sample = _whole_lines(without_wrong_mark(raw[:SAMPLE_BYTES]))
     found = _recognised(sample, layout)
     found = replace(found, marks=_marks(sample.decode(found.encoding, "replace"), found.delimiter, layout))
@@ -150,9 +150,9 @@ def has_spaced_quotes(text: str, delimiter: str, quote: str) -> bool:
 
 
 def quoted_cells(delimiter: str, marks: str) -> re.Pattern[str]:
-    """The cells of a line that stand in such marks, each with its text.
+    """Compile a pattern that matches cells enclosed in `marks` and captures their text.
 
-    A mark within a text has something else than a space or a delimiter on both sides, as in O'Neil.
+    A mark inside the text has no space or delimiter on either side, as in O'Neil.
     """
     between = re.escape(delimiter)
     within = rf"(?<![{between}\s])[{marks}](?![{between}\s]|$)"
@@ -193,7 +193,7 @@ def _recognised(sample: bytes, layout: DelimitedLayout) -> DelimitedDialect:
 
 
 def _likely(sample: bytes, own: str) -> str:
-    """The characters of a file in which no column is known, so that its rejection shows what stands there."""
+    """Guess the encoding of a file without known columns, so that its rejection is legible."""
     is_utf_8 = not sample.isascii() and _decoded(sample, "utf-8", "strict") is not None
     return "utf-8" if is_utf_8 else own
 
@@ -211,7 +211,7 @@ def _encodings(sample: bytes, own: str) -> Iterator[str]:
 
 
 def _tries(sample: bytes, own: str, marked: str) -> Iterator[tuple[str, str]]:
-    """Characters that the file may be in, and how to take what is none of them: a few may be damaged."""
+    """Yield candidate encodings, each with an error handler, since a few bytes may be damaged."""
     if marked:
         yield from ((marked, errors) for errors in ("strict", "replace"))
         return
@@ -222,7 +222,7 @@ def _tries(sample: bytes, own: str, marked: str) -> Iterator[tuple[str, str]]:
 
 
 def _is_nearly(sample: bytes, encoding: str, often: int) -> bool:
-    """Whether some bytes are damaged, and there are so many more characters beyond ASCII than such bytes."""
+    """Return whether some bytes are damaged, but valid non-ASCII characters are `often` times more."""
     try:
         sample.decode(encoding)
     except UnicodeDecodeError as error:
@@ -236,7 +236,7 @@ def _is_nearly(sample: bytes, encoding: str, often: int) -> bool:
 
 
 def _whole_lines(sample: bytes) -> bytes:
-    """Without the last line, which may have been cut within a character."""
+    """Drop a full sample's last line, which may be cut within a character."""
     end = max(sample.rfind(b"\n"), sample.rfind(b"\r")) + 1
     return sample[:end] if len(sample) == SAMPLE_BYTES and end else sample
 
@@ -268,7 +268,7 @@ def _found(text: str, encoding: str, layout: DelimitedLayout) -> DelimitedDialec
 
 
 def _other_marks(lines: list[str], known: set[str]) -> Iterator[str]:
-    """What else may part cells, such as ~ or ：, the most frequent first."""
+    """Yield other candidate delimiters, such as ~ or ：, the most frequent first."""
     marks = Counter(mark for line in lines for mark in _MARK.findall(line))
     yield from islice((mark for mark, _ in marks.most_common() if mark not in known), _OTHER_DELIMITERS_MAX)
 
@@ -286,13 +286,13 @@ def _without_names(text: str, layout: DelimitedLayout) -> str:
 
 
 def known_names(cells: list[str], layout: DelimitedLayout) -> set[str]:
-    """The columns that a row names."""
+    """Return the layout's columns that are named in a row."""
     known = plain_columns(layout.columns)
     return {column for cell in cells if (column := column_of(cell, layout.columns, known))}
 
 
 def column_of(cell: str, columns: tuple[str, ...], known: Mapping[str, str]) -> str:
-    """The column that a cell of the header names; empty for none."""
+    """Return the known column that a header cell names, or an empty string."""
     name = cell.strip()
     if name in columns:
         return name

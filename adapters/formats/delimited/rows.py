@@ -1,7 +1,7 @@
-"""From the bytes of a delimited file to its rows of text, numbered by physical line, within the limits.
+"""Split a delimited file into rows of text, numbered by physical line, within the size limits.
 
-What makes a file unsafe to read any further raises FileRefusedError, inside this format only: a file that
-is too large, or whose last quote stays open, may hide rows, so that nothing of it is used.
+A file that is too large, or whose last quote stays open, may hide rows, so none of it is used. Such a file
+raises FileRefusedError, which never leaves this format.
 """
 
 import csv
@@ -20,7 +20,7 @@ from canonical.problems import Problem, Rule
 
 WHOLE_FILE: Final = "file"
 WHOLE_ROW: Final = "row"
-"""What a problem names as its field where no single column is to blame."""
+"""The field name in a problem that concerns no single column."""
 
 # Line ends as the csv module knows them. str.splitlines would also cut at U+2028, U+0085 and others.
 _LINE_PATTERN: Final = re.compile(r"[^\r\n]*(?:\r\n|\r|\n)|[^\r\n]+")
@@ -52,10 +52,11 @@ class DelimitedRow:
 
 @dataclass(frozen=True, slots=True)
 class Doubt:
-    """Why nobody can rely on a cell, whatever text it has. text: what is wrong, and what to do.
+    """The reason why a workbook cell is unreliable, whatever its text.
 
-    hides: nobody knows what the cell says. spans: it stands for several rows, which is right where the rows
-    of a message say the same. once: what other cells of its row have too, so that it is told for one of them.
+    text: the problem and its remedy. hides: the cell's value is unknown. spans: the cell covers several rows,
+    which is fine for a value shared by a message's rows. once: a key that other cells of the row share, so
+    that the doubt is reported only once.
     """
 
     text: str
@@ -66,9 +67,9 @@ class Doubt:
 
 @dataclass(slots=True)
 class SheetRow(DelimitedRow):
-    """A row of a workbook. doubts: by the place of the cell; -1 for the whole row.
+    """A row of a workbook, with doubts about its cells by index (-1 for the whole row).
 
-    exact: places of numbers whose point is one for certain.
+    exact: the indexes of numbers whose point is certainly a decimal point.
     """
 
     doubts: dict[int, Doubt] = field(default_factory=dict)
@@ -76,7 +77,7 @@ class SheetRow(DelimitedRow):
 
 
 class FileRefusedError(Exception):
-    """Nothing in this file can be used; `problems` say why. Never leaves the format."""
+    """A whole delimited file is unusable, for the reasons in `problems`. Never leaves the format."""
 
     def __init__(self, *problems: Problem) -> None:
         super().__init__(f"{len(problems)} problems")
@@ -84,7 +85,7 @@ class FileRefusedError(Exception):
 
 
 def read_rows(raw: bytes, layout: DelimitedLayout, reading: DelimitedDialect) -> list[DelimitedRow]:
-    """The rows of `raw`, a header among them, without those that hold no text. Raises FileRefusedError."""
+    """Read all non-empty rows of a text file, the header included. Raises FileRefusedError."""
     text = _text(raw, layout, reading)
     if reading.delimiter != layout.delimiter:
         layout = layout.model_copy(update={"delimiter": reading.delimiter})
@@ -101,12 +102,12 @@ def read_rows(raw: bytes, layout: DelimitedLayout, reading: DelimitedDialect) ->
 
 
 def lines_in(text: str) -> Iterator[str]:
-    """The physical lines with their ends."""
+    """Split a text into physical lines, keeping the line ends."""
     return map(itemgetter(0), _LINE_PATTERN.finditer(text))
 
 
 def usual(lines: Iterator[str], layout: DelimitedLayout, *, is_spaced: bool, marks: str) -> Iterator[str]:
-    """Lines whose cells stand in the layout's own quotes, right between delimiters: see DelimitedDialect."""
+    """Rewrite lines to use the layout's quote character, without spaces around the quotes."""
     if marks:
         lines = _quoted(lines, layout, marks)
     return _unspaced(lines, layout) if is_spaced else lines
@@ -132,7 +133,7 @@ def _unspaced(lines: Iterator[str], layout: DelimitedLayout) -> Iterator[str]:
 
 
 def row_characters_max(layout: DelimitedLayout) -> int:
-    """How many characters a row has at most within the limits."""
+    """Return the maximum length of a row, in characters, that the layout's limits allow."""
     # Every character of a cell may be a doubled quote; beyond that some limit is broken for certain.
     return layout.limits.columns_max * (2 * layout.limits.characters_max + 3) + 2
 
@@ -146,9 +147,9 @@ def _text(raw: bytes, layout: DelimitedLayout, reading: DelimitedDialect) -> str
 
 
 def scan(lines: Iterator[str], layout: DelimitedLayout, before: int = 0) -> Iterator[DelimitedRow]:
-    """The rows in physical lines. before: how many lines stand above them. Raises FileRefusedError.
+    """Parse physical lines into non-empty rows, reading no further ahead than necessary.
 
-    It takes no more lines than the rows need that it has given.
+    before: the number of lines above the first. Raises FileRefusedError.
     """
     source = _Source(lines, layout, before)
     reader = _cells_in(source, layout, layout.delimiter)
@@ -172,9 +173,9 @@ def scan(lines: Iterator[str], layout: DelimitedLayout, before: int = 0) -> Iter
 
 
 def taken_apart(cell: str, layout: DelimitedLayout, delimiters: str) -> list[str]:
-    """The cells of a row that a spreadsheet has kept in one, as where it did not know the delimiter.
+    """Split a row that a spreadsheet stored in one cell, for example as it missed the delimiter.
 
-    A row of fewer cells than each trade has is a note, and stays as it is.
+    A cell with fewer parts than a trade has is a note, and is left whole.
     """
     least = max(len(layout.must_have) or len(layout.columns) // 2, _CELLS_MIN)
     for delimiter in delimiters:
@@ -224,7 +225,7 @@ class _Source:
 
 
 def _misquoted(error: csv.Error, source: _Source, layout: DelimitedLayout) -> DelimitedRow:
-    """A row that can be stepped over, or FileRefusedError where it may have swallowed others."""
+    """Return a badly quoted row, or raise FileRefusedError if it may have swallowed other rows."""
     line = source.row_line
     if "field larger" in str(error):
         raise FileRefusedError(_long_cell(line, layout)) from error
@@ -247,7 +248,7 @@ def check_size(raw: bytes, bytes_max: int) -> None:
 
 
 def check_limits(cells: list[str], line: int, layout: DelimitedLayout) -> None:
-    """Raise FileRefusedError where a row is wider than any that is meant."""
+    """Raise FileRefusedError if a row has too many cells, or a cell is too long."""
     if len(cells) > layout.limits.columns_max:
         held = f"a row of more than {layout.limits.columns_max:,} columns"
         raise FileRefusedError(too_large(held, _FEWER_CELLS, line))
@@ -262,11 +263,11 @@ def _long_cell(line: int, layout: DelimitedLayout) -> Problem:
 
 
 def too_large(held: str, remedy: str, line: int | None = None) -> Problem:
-    """What is wrong with a file that holds too much."""
+    """Build the problem for a file over a size limit. held: a description of the excess."""
     text = f"The file has {held}. Nothing in it was used: {remedy}."
     return build_problem(field=WHOLE_FILE, rule=Rule.TOO_LARGE, text=text, line=line)
 
 
 def legible(text: str) -> str:
-    """`text` with a replacement for each character that cannot be shown or stored."""
+    """Replace NUL and undecodable bytes in a text with the Unicode replacement character."""
     return ILLEGIBLE.sub("\N{REPLACEMENT CHARACTER}", text)

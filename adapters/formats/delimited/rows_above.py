@@ -1,7 +1,7 @@
-"""What a list says once for several rows, as people write it: by an empty cell, or by "same as above".
+"""Fill in values that a file states once for several rows, by an empty cell or "same as above".
 
-Merged cells become such a list in a text file: the trade stands in its first row, and the others begin with
-the fund. Rows are completed in their order, one at a time, so that a large file needs no more memory for it.
+Merged cells look like this in a text file: the first row has the trade, and the others begin with the fund.
+Rows are completed one at a time, in order, so that a large file needs no extra memory.
 """
 
 from collections.abc import Sequence
@@ -16,7 +16,7 @@ from adapters.mapping.typed import is_as_above
 
 
 class RowsAbove:
-    """Gives each row what those above say for it too: see DelimitedLayout.continued_by."""
+    """A helper that fills in each row's omitted values from above: see DelimitedLayout.continued_by."""
 
     def __init__(self, header: FileHeader, layout: DelimitedLayout) -> None:
         self._header, self._is_named = header, not layout.told_by_meaning
@@ -29,7 +29,7 @@ class RowsAbove:
         self._above: Sequence[str] = ()
 
     def complete(self, row: DelimitedRow) -> DelimitedRow:
-        """The next row, with what it leaves out."""
+        """Fill in the next row's omitted cells from the rows above, in place, and return the row."""
         cells, is_keyed = row.cells, False
         for at in self._key:
             text = cells[at] if at < len(cells) else ""
@@ -75,7 +75,7 @@ class RowsAbove:
         return len(needed) > 1 and all(at < len(cells) and cells[at].strip() for at in needed)
 
     def _is_of_another(self, cells: Sequence[str]) -> bool:
-        """Whether a row says something else of its trade than the row above: its key was forgotten."""
+        """Return whether a row's trade terms differ from those above: its key was forgotten."""
         width = min(len(cells), len(self._above))
         pairs = ((cells[at], self._above[at]) for at in self._telling if at < width)
         return any(said.strip() and agreed([(0, said), (0, above)]) is None for said, above in pairs)

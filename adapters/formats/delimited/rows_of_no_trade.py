@@ -1,7 +1,7 @@
-"""The lines of a list that belong to no trade: totals, notes, units, and a header that comes again.
+"""Recognize the rows of a file that are not trades: totals, notes, units and repeated headers.
 
-They are passed over, as a title above the list is. What they tell of the rows must hold: numbers that are no
-sum may be a damaged trade, and where there are fewer rows than a line counts, some are lost.
+These rows are skipped, like a title, but their figures are checked. Numbers that are not sums may be a
+damaged trade, and a count above the number of rows means that rows were lost.
 """
 
 import re
@@ -64,7 +64,7 @@ _COLUMNS_MIN: Final = 4  # of a list in which a row with a note alone is told fr
 
 
 def says_nothing(row: DelimitedRow, header: FileHeader) -> bool:
-    """Whether a row belongs to no trade. Raises FileRefusedError where it changes what others mean."""
+    """Return whether a row is not a trade. Raises FileRefusedError if it alters other rows' meaning."""
     cells, needed, lead = row.cells, header.needed, header.lead
     if not header.title and not needed:  # without a header, each row is a trade
         return header.is_counted and _closes(row, header)
@@ -85,27 +85,27 @@ def says_nothing(row: DelimitedRow, header: FileHeader) -> bool:
 
 
 def _has_digits(row: DelimitedRow) -> bool:
-    """Whether a row may be a trade: that has a day and a quantity."""
+    """Return whether a row has digits, as a trade's date and quantity do."""
     return any(map(str.isdecimal, "".join(row.cells)))
 
 
 def is_total(cell: str) -> bool:
-    """Whether a cell says that its row has sums or averages."""
+    """Return whether a cell labels its row as a total or an average."""
     return plain_name(cell) in _TOTALS
 
 
 def counted_in(cells: list[str]) -> int | None:
-    """How many rows a line says there are; None where it says nothing of that."""
+    """Return the row count that a trailer line states, or None if the line states none."""
     return _counted(DelimitedRow(0, cells))
 
 
 def is_of_numbers(cells: list[str]) -> bool:
-    """Whether a line has numbers alone, as sums of columns do."""
+    """Return whether a line holds only numbers, as a row of column totals does."""
     return bool(_numbers(DelimitedRow(0, cells)))
 
 
 def refuse_scaled(row: DelimitedRow) -> None:
-    """Raise FileRefusedError where a line above or below the header says that figures are in thousands."""
+    """Raise FileRefusedError if a row states that figures are in thousands or larger units."""
     for cell in row.cells:
         if _SCALED.fullmatch(name := plain_name(cell)) or _SCALED_AMONG_UNITS.search(name):
             text = "The file gives figures in thousands or more, which rounds them: write all their digits."
@@ -117,10 +117,10 @@ def refuse_scaled(row: DelimitedRow) -> None:
 
 
 def check_above(rows: Iterable[DelimitedRow], header: FileHeader, below: Sequence[DelimitedRow]) -> None:
-    """Raise FileRefusedError where a line above the header has trades, or says what makes others of them.
+    """Raise FileRefusedError if a line above the header looks like a trade or scales the figures.
 
-    People sort a list with its names, or put one behind another whose names cannot be read.
-    below: rows below the header. What says the same as one of them in two columns is no title.
+    This happens when users sort the header along with the rows, or append a table to one with an unreadable
+    header. below: the rows below the header; a line that equals one in two columns is a trade.
     """
     places = header.needed if len(header.needed) >= _COLUMNS_MIN else tuple(header.places.values())
     for row in rows:
@@ -146,14 +146,14 @@ def _alike(row: DelimitedRow, other: DelimitedRow, header: FileHeader) -> int:
 
 
 class Claims:
-    """What the lines that were passed over tell of the rows."""
+    """The row counts and column sums that a file's non-trade lines state, to be checked."""
 
     def __init__(self) -> None:
         self._places: set[int] = set()
         self._lines: set[int] = set()
 
     def note(self, row: DelimitedRow) -> None:
-        """A row was passed over."""
+        """Record a skipped row if it states a count or sums."""
         if _counted(row) is None and (numbers := _numbers(row)) is not None:
             self._places.update(numbers)
             self._lines.add(row.line)
@@ -161,7 +161,7 @@ class Claims:
             self._lines.add(row.line)
 
     def check_count(self, row: DelimitedRow, rows: int) -> None:
-        """Raise FileRefusedError where there are more such lines than rows that they could be about."""
+        """Raise FileRefusedError if the lines with totals far outnumber the trade rows."""
         if len(self._lines) > rows + _SUMS_MORE_MAX:
             raise FileRefusedError(_no_sum(row))
 
@@ -169,7 +169,7 @@ class Claims:
         return bool(self._lines)
 
     def check(self, rows: Iterable[DelimitedRow], header: FileHeader, layout: DelimitedLayout) -> None:
-        """Go through the same rows again. Raises FileRefusedError where a line tells otherwise of them."""
+        """Go through the rows again, and raise FileRefusedError if a stated count or sum is wrong."""
         count, is_closed = 0, not layout.counted
         sums = _Sums(self._places, [header.places[name] for name in layout.group_by if name in header.places])
         for row in rows:
@@ -195,9 +195,9 @@ def _sum() -> defaultdict[int, Decimal]:
 
 
 class _Sums:
-    """Adds up columns: all rows, and those since the last line with sums.
+    """Column sums, over all rows and since the last subtotal.
 
-    What stands once for all rows of a message, as in merged cells, may count once, or for each row.
+    A value shared by a message's rows, as in merged cells, may be counted once or for each row.
     """
 
     def __init__(self, places: Collection[int], key: Sequence[int]) -> None:
@@ -206,7 +206,7 @@ class _Sums:
         self._whole, self._since = (_sum(), _sum()), (_sum(), _sum())
 
     def add(self, row: DelimitedRow) -> None:
-        """One more row."""
+        """Add a row to the sums."""
         key = ["".join(row.cells[at : at + 1]) for at in self._key]
         is_first, self._last = not key or key != self._last, key
         for place in self._places:
@@ -223,7 +223,7 @@ class _Sums:
         )
 
     def begin_part(self) -> None:
-        """Count anew what stands between two lines with sums."""
+        """Start a new subtotal."""
         self._since = _sum(), _sum()
 
 
@@ -242,7 +242,7 @@ def _is_header(row: DelimitedRow, header: FileHeader) -> bool:
 
 
 def _is_around(row: DelimitedRow, header: FileHeader) -> bool:
-    """Whether a row that lacks what each trade has is none."""
+    """Return whether an incomplete row is a total, a row of units or a note."""
     if any(plain_name(cell) in _TOTALS for cell in row.cells if cell):
         return True
     if row.problem is not None:
@@ -263,7 +263,7 @@ def _is_about_columns(row: DelimitedRow) -> bool:
 
 
 def is_note(row: DelimitedRow, header: FileHeader) -> bool:
-    """Whether a row has a remark for people alone, such as when the list was printed. A code is none."""
+    """Return whether a row is only a remark, such as a print date. A lone code is not a remark."""
     filled = [cell for cell in row.cells if cell and not cell.isspace()]
     if len(header.places) < _COLUMNS_MIN:
         return False
@@ -292,7 +292,7 @@ def _counted(row: DelimitedRow) -> int | None:
 
 
 def _is_trailer(row: DelimitedRow, header: FileHeader) -> bool:
-    """Whether a row counts others though it fills what each trade has, as where that is the second column."""
+    """Return whether a row states a count, even though it fills the required columns."""
     if len(header.places) < _COLUMNS_MIN or _counted(row) is None:
         return False
     return _plain_text(row).partition(" ")[0] not in _TICKERS
@@ -309,9 +309,9 @@ def _plain_text(row: DelimitedRow) -> str:
 
 
 def _numbers(row: DelimitedRow) -> dict[int, Decimal] | None:
-    """The numbers of a row by their places; None where anything else stands in it.
+    """Return a row's numbers by index, or None if it holds anything else.
 
-    A sum that its spreadsheet has not worked out is no number, and is one for certain.
+    An uncalculated SUM or SUBTOTAL formula is skipped.
     """
     found: dict[int, Decimal] = {}
     for place, cell in enumerate(row.cells):

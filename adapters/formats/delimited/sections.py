@@ -1,7 +1,7 @@
-"""Where a delimited file of very many rows may be cut: between messages whose rows stand together.
+"""Cut a very large delimited file into sections, between messages whose rows are adjacent.
 
-The look over the file keeps no rows. What it cannot judge without them, such as a row that may belong to a
-trade elsewhere in the file, is left to whoever can read the file whole.
+The survey keeps no rows in memory. Cases that it cannot decide without them, such as a row that may belong to
+a trade elsewhere in the file, are left to a read of the whole file.
 """
 
 import codecs
@@ -112,7 +112,7 @@ class _Lines:
 
 
 class _FileFacts(BaseModel):
-    """What a section must know of its file. Its header: see FileHeader."""
+    """The facts about a file that are needed to decode one of its sections. See FileHeader."""
 
     encoding: Literal["utf-8", "cp932", "euc_jp", "iso2022_jp", "gb18030", "utf-16-le", "utf-16-be"]
     delimiter: str
@@ -144,7 +144,7 @@ class _FileFacts(BaseModel):
 
 
 def surveyed(file: BinaryIO, layout: DelimitedLayout) -> Survey:
-    """See SectionedFormat.survey."""
+    """Scan a delimited file to find where it can be cut into sections. See SectionedFormat.survey."""
     size = file.seek(0, os.SEEK_END)
     file.seek(0)
     head = file.read(SAMPLE_BYTES)
@@ -169,7 +169,7 @@ def surveyed(file: BinaryIO, layout: DelimitedLayout) -> Survey:
 def rows_of_section(
     section: Section, raw: bytes, layout: DelimitedLayout
 ) -> tuple[FileHeader, list[DelimitedRow]]:
-    """The header of the file and the rows of one section. Raises FileRefusedError."""
+    """Return the file's header and the trade rows of one section. Raises FileRefusedError."""
     try:
         known = _FileFacts.model_validate(section.known)
     except ValidationError as error:  # somebody else made it
@@ -199,7 +199,7 @@ def _characters(encoding: str, head: bytes) -> tuple[bytes, str]:
 
 
 class _FileSurvey:
-    """The look over one file. rows: how many it has seen."""
+    """A pass over one file that finds its sections. rows: the number seen so far."""
 
     def __init__(
         self,
@@ -244,7 +244,7 @@ class _FileSurvey:
         return found
 
     def _check_claims(self, header: FileHeader, line: int) -> None:
-        """Look once more at the rows below a line, where others tell something of them."""
+        """Reread the rows below a line to check any stated counts and sums."""
         if self._claims or self._layout.counted:
             self._lines = self._lines_from()
             below = (row for row, _ in self._placed() if row.line > line)
@@ -339,7 +339,7 @@ class _FileSurvey:
 
 
 def _key(row: DelimitedRow, places: list[int]) -> tuple[str, ...]:
-    """What the message of a row is known by. Raises FileRefusedError where the row does not say it."""
+    """Return the grouping key of a row. Raises FileRefusedError if it is missing or unclear."""
     key = tuple([said_in("".join(row.cells[at : at + 1])) for at in places])
     text = "".join(key)
     is_clear = all(key) and not any(is_error(each) or is_as_above(each) for each in key)

@@ -1,4 +1,4 @@
-"""Delimited files in a client's file: what its files look like stands with each mapping, under [layout]."""
+"""Client settings of the delimited format. Each mapping describes its files under [layout]."""
 
 from collections.abc import Mapping
 from typing import Any, Literal
@@ -11,11 +11,11 @@ from adapters.formats.delimited.layout import DelimitedLayout
 
 
 class DelimitedSettings(FormatSettings):
-    """CSV, TSV and their relatives."""
+    """The settings of a client that uses CSV, TSV or Excel files."""
 
     kind: Literal["delimited"] = "delimited"  # pyright: ignore[reportIncompatibleVariableOverride] - frozen
 
     @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
-        """One for each kind of file."""
+        """Build the codec for one file layout."""
         return Delimited(DelimitedLayout.model_validate({"name": message, **layout}))

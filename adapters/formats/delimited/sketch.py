@@ -1,4 +1,4 @@
-"""A first layout for a sample of a delimited file, as people save it."""
+"""Infer a draft layout from a sample of a delimited file."""
 
 import csv
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -38,7 +38,7 @@ _WIDTH_MIN: Final = 2  # of a table
 
 
 def sketch(raw: bytes, _: Described) -> Sketch | None:
-    """What the sample looks like; None where it is no table."""
+    """Infer a draft layout and its columns from a sample file; None if it is not a table."""
     layout: dict[str, Any] = {}
     if is_workbook(raw):
         encoding, (sheet_names, rows) = "cp932", _of_workbook(raw)
@@ -131,7 +131,7 @@ def _of_text(text: str, delimiter: str) -> list[Row]:
 
 
 def _note_count(besides: int, layout: dict[str, Any], remarks: dict[str, str]) -> None:
-    """Say that the rows are counted below them. besides: how many more lines than rows the sample counts."""
+    """Set `counted` in the layout. besides: how many more lines than rows the sample counts."""
     layout["counted"] = True
     remarks["counted"] = "the sample ends with how many rows it has; a file that does not is rejected"
     if 0 < besides <= _COUNTED_BESIDES_MAX:
@@ -140,7 +140,7 @@ def _note_count(besides: int, layout: dict[str, Any], remarks: dict[str, str]) -
 
 
 def places(layout: DelimitedLayout) -> NativePlaces:
-    """The columns; with groups, those of a whole group stand above its rows."""
+    """Return the field paths that a mapping may use with this layout, per message and per row."""
     every = frozenset((*layout.columns, LINE))
     if not layout.group_by:
         return NativePlaces(every)

@@ -32,7 +32,7 @@ _WIDTH_MIN: Final = 2  # of a table
 
 
 def decode_text(raw: bytes) -> tuple[str, str]:
-    """The character set and the text: the first that fits the bytes and gives no rare characters."""
+    """Return a file's encoding and text, choosing the encoding with the fewest rare characters."""
     if encoding := in_utf_32(raw):
         return "utf-32", raw.decode(encoding, "replace").removeprefix("\ufeff")
     if raw.startswith((b"\xff\xfe", b"\xfe\xff")):
@@ -65,9 +65,9 @@ def _rare(text: str) -> int:
 
 
 def find_delimiter(text: str) -> str:
-    """What parts most lines into equally many cells, or some into many; empty where nothing does.
+    """Return the delimiter that splits most lines evenly, or some into many cells; empty if none.
 
-    Above a short list there may be more lines of titles than it has rows.
+    A short table may have more title lines than rows.
     """
     if declared := DECLARED_DELIMITER.match(text):
         return declared[1]

@@ -1,7 +1,7 @@
-"""Excel workbooks: the same rows as in a text file, of the one sheet that has today's trades.
+"""Read the rows of the one sheet of an Excel workbook that holds the trades.
 
-A hidden sheet does not count. Where two sheets have trades, one may be an example, or yesterday's: nobody can
-tell, and the client hears of both.
+Hidden sheets are ignored. If two sheets have trades, one may be an example or yesterday's, so the file is
+rejected with the names of both.
 """
 
 from collections.abc import Iterator, Sequence
@@ -43,7 +43,7 @@ _NAMED_MAX: Final = 5  # sheets in one sentence
 
 @dataclass(frozen=True, slots=True)
 class SheetRead:
-    """A sheet with its rows. names: how many known columns one of its rows names."""
+    """A sheet with its rows. names: the most known columns that any one of its first rows names."""
 
     name: str
     is_hidden: bool
@@ -52,12 +52,12 @@ class SheetRead:
 
 
 def is_workbook(raw: bytes) -> bool:
-    """Whether a file is an Excel workbook, of today's form or the old one."""
+    """Return whether a file starts like an Excel workbook, either .xlsx or the older .xls."""
     return raw.startswith((_PACKED, _OLD))
 
 
 def rows_of_workbook(raw: bytes, layout: DelimitedLayout) -> Sequence[SheetRow]:
-    """The rows of the sheet that has the layout's columns. Raises FileRefusedError."""
+    """Return the rows of the sheet that has the layout's columns. Raises FileRefusedError."""
     sheets = sheets_of(raw, layout)
     shown = [sheet for sheet in sheets if not sheet.is_hidden]
     most = max((sheet.names for sheet in shown), default=0)
@@ -73,7 +73,7 @@ def rows_of_workbook(raw: bytes, layout: DelimitedLayout) -> Sequence[SheetRow]:
 
 
 def sheets_of(raw: bytes, layout: DelimitedLayout) -> list[SheetRead]:
-    """All sheets; of one that names no known column only the first rows. Raises FileRefusedError."""
+    """Read all sheets, but only the top of those without known columns. Raises FileRefusedError."""
     with open_workbook(raw, layout.limits.bytes_max) as book:
         read = ((sheet, _rows(book, sheet, layout)) for sheet in book.sheets)
         return [SheetRead(one.name, one.is_hidden, _names(rows, layout), _even(rows)) for one, rows in read]

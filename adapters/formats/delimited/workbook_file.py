@@ -1,6 +1,6 @@
-"""What the sheets of an Excel workbook share: the list of them, their texts, and how cells are shown.
+"""Open an Excel workbook and read its shared parts: the sheet list, shared strings and cell styles.
 
-A workbook is a zip file of XML parts. Large parts are read piece by piece, so that none is in memory whole.
+A workbook is a zip file of XML parts. Large parts are streamed, so that none is in memory whole.
 """
 
 import lzma
@@ -24,9 +24,9 @@ from canonical.problems import Problem
 MAIN: Final = "http://schemas.openxmlformats.org/spreadsheetml/2006/main"
 DAMAGED: Final = "is damaged"
 TEXTS_MAX: Final = 2_000_000
-"""Texts that cells share: a workbook with more has more cells than are read."""
+"""The maximum number of shared strings. A workbook with more also exceeds the limit on cells."""
 TEXT_CHARACTERS_MAX: Final = 100_000
-"""Of one text or formula as it is stored. Excel holds 32,767 characters in a cell."""
+"""The maximum stored length of a text or formula. Excel holds 32,767 characters in a cell."""
 
 _STRICT: Final = "{http://purl.oclc.org/ooxml/"
 _OFFICE: Final = "{http://schemas.openxmlformats.org/officeDocument/2006/relationships}"
@@ -58,12 +58,12 @@ ARCHIVE: Final = "This is a zip file with other files: unpack it, and send each 
 
 
 class WorkbookUnreadableError(Exception):
-    """The workbook cannot be read. Its text goes on behind "The workbook", unless it is ARCHIVE."""
+    """A workbook cannot be read. The message continues "The workbook …", unless it is ARCHIVE."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sheet:
-    """A sheet, and the part that has its cells."""
+    """An entry in a workbook's sheet list. part: the path of the sheet's XML in the zip file."""
 
     name: str
     is_hidden: bool
@@ -72,7 +72,7 @@ class Sheet:
 
 @dataclass(frozen=True, slots=True)
 class CellStyle:
-    """How the cells of one style are shown. number, code: their number format."""
+    """A workbook's cell style: the id (`number`) and `code` of its number format, and strikethrough."""
 
     number: int = 0
     code: str = ""
@@ -121,7 +121,7 @@ class WorkbookFile:
         self.texts = self._texts(beside["sharedStrings"]) if "sharedStrings" in beside else []
 
     def pieces(self, part: str) -> Iterator[bytes]:
-        """A part in pieces. Its checksum is checked at the end."""
+        """Yield one zip member's bytes in chunks. Its checksum is verified at the end."""
         if part.lower() not in self._names:
             raise WorkbookUnreadableError(DAMAGED)
         try:
@@ -182,7 +182,7 @@ class WorkbookFile:
 
 
 class PartReader:
-    """Takes a part piece by piece. text: of the open cell. is_struck: some of it is struck through."""
+    """A streaming parser of a workbook's XML part. text, is_struck: describe the current cell."""
 
     def __init__(self) -> None:
         self.text, self.is_struck = "", False
@@ -197,17 +197,17 @@ class PartReader:
         self._parser.XmlDeclHandler = _check_encoding
 
     def take(self, piece: bytes) -> None:
-        """Read on."""
+        """Parse the next chunk of the XML part."""
         self._parser.Parse(piece)
         if self._depth > _DEPTH_MAX:  # the parser holds every open element in memory
             raise WorkbookUnreadableError(DAMAGED)
 
     def finish(self) -> None:
-        """There is no more. Raises ExpatError where the part is cut off."""
+        """Finish parsing. Raises ExpatError if the XML part is truncated."""
         self._parser.Parse(b"", True)  # noqa: FBT003 - expat has no names for it
 
     def begin(self, name: str, attributes: dict[str, str]) -> None:
-        """An element begins. A phonetic guide is not what the cell says."""
+        """Handle the start of an XML element. Phonetic guides are left out of the cell's text."""
         self._depth += 1
         if name == _TEXT:
             self._takes = not self._is_phonetic
@@ -217,7 +217,7 @@ class PartReader:
             self.is_struck = self.is_struck or parse_flag(attributes.get("val"), otherwise=True)
 
     def end(self, name: str) -> None:
-        """An element ends."""
+        """Handle the end of an XML element."""
         self._depth -= 1
         self._takes = False
         if name == _PHONETIC:
@@ -246,7 +246,7 @@ class _Texts(PartReader):
 
 
 def unescaped(text: str) -> str:
-    """A text without the form in which Excel keeps control characters: _x000D_."""
+    """Decode Excel's escapes for control characters, such as _x000D_."""
     if "_x" not in text:
         return text
     text = _ESCAPED.sub(lambda found: chr(int(found[1], 16)), text)
@@ -273,7 +273,7 @@ def parse_flag(text: str | None, *, otherwise: bool = False) -> bool:
 
 
 def _says(tree: Any, name: str, attribute: str, *, otherwise: bool = False) -> bool:
-    """Whether the first element of a name says yes. otherwise: what it says without the attribute."""
+    """Return a boolean attribute of the first element with this name. otherwise: its default."""
     found = next(tree.iter(f"{{{MAIN}}}{name}"), None)
     return found is not None and parse_flag(found.get(attribute), otherwise=otherwise)
 

@@ -1,4 +1,4 @@
-"""What a number in a cell of a workbook shows: a number, a day, or a code with its zeros."""
+"""Format a workbook's numeric cell as its style displays it: a number, a date or a zero-padded code."""
 
 import re
 from collections.abc import Callable
@@ -13,7 +13,7 @@ from adapters.formats.delimited.workbook_file import CellStyle
 from canonical.currencies import MINOR_UNITS
 
 DIGITS_MAX: Final = 15
-"""Excel keeps no more of them in a number."""
+"""The number of significant digits that Excel stores."""
 
 _JAPANESE_DATES: Final = frozenset((*range(27, 32), 36, *range(50, 59)))
 """Formats that Excel in Japan knows by their number alone, such as 令和8年11月20日."""
@@ -24,7 +24,7 @@ _PIECE: Final = re.compile(r'"([^"]*)"|\\(.)|(.)')
 
 
 def shown_by(look: CellStyle, *, since_1904: bool) -> Callable[[str], str]:
-    """What shows the numbers of a style."""
+    """Return the function that formats the numbers of a cell style as a date, code or plain number."""
     code = format_code(look)
     if is_date_format(code) or (not look.code and look.number in _JAPANESE_DATES):
         epoch = MAC_EPOCH if since_1904 else WINDOWS_EPOCH
@@ -42,7 +42,7 @@ def format_code(look: CellStyle) -> str:
 
 
 def plain(number: str) -> str:
-    """All digits of a number, without an exponent, and without those that only binary fractions have."""
+    """Format a stored number with all its digits, without an exponent or floating-point noise."""
     if number.isdecimal():
         return number.lstrip("0") or "0"
     return f"{Decimal(f'{float(number):.{DIGITS_MAX}g}'):f}"
@@ -70,7 +70,7 @@ def _show_datetime(value: datetime) -> str:
 
 
 def _letters(literal: str) -> str:
-    """What a format writes before a number, where it is a part of a code; empty where it is none."""
+    """Return a number format's literal prefix if it is part of a code, else an empty string."""
     text = "".join(quoted or escaped or plain_one for quoted, escaped, plain_one in _PIECE.findall(literal))
     return "" if text.upper() in {*MINOR_UNITS, "YEN"} or not re.search("[A-Za-z]", text) else text
 

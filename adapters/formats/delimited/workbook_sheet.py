@@ -1,7 +1,7 @@
-"""The rows of one sheet of a workbook, as somebody sees them who looks at it.
+"""Read the rows of one workbook sheet as a user sees them.
 
-What the sheet tells about itself, such as how many cells it has, is not asked: only cells count that hold
-something. What somebody sees otherwise than it is stored is a doubt: see `Doubt`.
+The sheet's own metadata, such as its dimensions, is ignored: only filled cells count. A cell that looks
+different from what is stored gets a `Doubt`.
 """
 
 import re
@@ -54,7 +54,7 @@ _RANGE: Final = re.compile(r"([A-Z]{1,3})([0-9]{1,7}):([A-Z]{1,3})([0-9]{1,7})")
 
 
 class SheetReader(PartReader):
-    """Reads the cells of a sheet piece by piece. rows: those that hold some text, so far."""
+    """A streaming reader of one sheet's cells. rows: the non-empty rows read so far."""
 
     def __init__(self, book: WorkbookFile, sheet: Sheet, layout: DelimitedLayout, cells_max: int) -> None:
         super().__init__()
@@ -159,7 +159,7 @@ class SheetReader(PartReader):
         self._cells += [*[""] * missing, text]
 
     def _said(self, place: int, name: str) -> str:
-        """What the open cell shows, as near as its value and format tell."""
+        """Return the text that the current cell displays, from its value and format."""
         kind, text = "inlineStr" if self._is_inline else self._cell.get("t") or "n", self.text
         if self._formula is not None and not self._is_worked_out(place, name, text, kind):
             return (
@@ -244,7 +244,7 @@ class SheetReader(PartReader):
             yield found.groups()
 
     def _spread_merged(self) -> None:
-        """Give each row that a merged cell covers its text: whoever looks at it sees one cell for all."""
+        """Copy a merged cell's text into each row that it covers, as a user would read it."""
         rows = {row.line: row for row in self.rows} if self._merged else {}
         lines = sorted(rows)
         covered = 0
@@ -272,7 +272,7 @@ class SheetReader(PartReader):
 
 @lru_cache(maxsize=1024)
 def column_index(letters: str) -> int:
-    """The place of a column from 0: 27 for AB."""
+    """Convert column letters to an index from 0: AB is 27."""
     found = _COLUMN.fullmatch(letters)
     if found is None:
         raise WorkbookUnreadableError(DAMAGED)

@@ -1,1 +1,1 @@
-"""FIX tag=value messages, judged by a data dictionary and the rules of allocation messages."""
+"""The FIX tag=value format, validated against a data dictionary and the rules of allocation messages."""

@@ -1,8 +1,7 @@
-"""What is wrong with one FIX message, and what the standard objects to: values, missing and misplaced fields.
+"""Validate one FIX message against the standard: its values, and missing or misplaced fields.
 
-The data dictionary says what a field may hold and what a message must; the rules that no dictionary
-knows ("required if") are a table in conditional_rules. What the standard objects to refuses no message by
-itself.
+The data dictionary gives the allowed values and required fields; the "required if" rules that it lacks are in
+conditional_rules. A deviation from the standard (an objection) does not by itself reject a message.
 """
 
 import re
@@ -31,26 +30,26 @@ _NOT_IN_SESSION_SET = (
 
 
 class CappedProblems:
-    """Collects problems up to the limit; what exceeds it is dropped."""
+    """A collector of one message's problems that drops those beyond the limit."""
 
     def __init__(self, found: Iterable[Problem] = ()) -> None:
         self._found = list(found)
 
     def add(self, field: str, value: str, rule: Rule, text: str) -> None:
-        """Note one problem. `value` and `field` may hold anything that bytes can hold."""
+        """Record one problem, escaping and shortening its texts, which may contain any bytes."""
         if len(self._found) >= PROBLEMS_PER_MESSAGE_MAX:
             return
         place, said = printable(field)[:_PLACE_CHARACTERS_MAX], printable(text)[:_TEXT_CHARACTERS_MAX]
         self._found.append(Problem(field=place, value=shortened(printable(value)), rule=rule, text=said))
 
     def problems(self) -> tuple[Problem, ...]:
-        """What was found, in the order in which it was found."""
+        """Return the recorded problems in the order in which they were found."""
         return tuple(self._found)
 
 
 @dataclass(slots=True)
 class FixFindings:
-    """What is found, by what follows from it: see `adapters.format.Decoded`."""
+    """A FIX message's problems (fatal), doubts (fatal if mapped) and objections (not fatal)."""
 
     problems: CappedProblems = field(default_factory=CappedProblems)
     doubts: CappedProblems = field(default_factory=CappedProblems)
@@ -58,13 +57,13 @@ class FixFindings:
 
 
 def printable(value: str) -> str:
-    """`value` with bytes that are no text, and control characters, spelled by their number."""
+    """Escape control characters and undecodable bytes in hexadecimal, and cut off a very long text."""
     start = value[: _TEXT_CHARACTERS_MAX + 1]  # a megabyte of garbage is not worth rewriting
     return _UNPRINTABLE.sub(lambda found: f"\\x{ord(found[0]) & 0xFF:02x}", start)
 
 
 def check_type(message: str, dictionary: FixDictionary, findings: CappedProblems) -> None:
-    """Note in `findings` where `message` is no type of the version, nor one that a client may have made."""
+    """Add a problem to `findings` if the MsgType is missing, or neither standard nor user-defined."""
     if not message:
         findings.add("35", "", Rule.REQUIRED, "the message type is missing: correct MsgType (35)")
     elif message not in dictionary.messages() and not message.startswith(USER_DEFINED_TYPES):
@@ -75,9 +74,9 @@ def check_type(message: str, dictionary: FixDictionary, findings: CappedProblems
 def validate(
     fields: Fields, dictionary: FixDictionary, message: str, findings: CappedProblems, *, plain: bool = False
 ) -> None:
-    """Note in `findings` what the standard objects to in `fields` as a message of type `message`.
+    """Add to `findings` every way in which `fields` deviates from the standard for type `message`.
 
-    plain: every text is ASCII.
+    plain: all text is ASCII, so its encoding needs no check.
     """
     top = dictionary.message(message)
     _Checker(dictionary, top, findings).check(fields, top, RULES.get(message, NO_RULES))
@@ -95,7 +94,7 @@ class _Checker:
         self._findings = findings
 
     def check(self, fields: Fields, level: DictionaryLevel, rules: LevelRules, place: str = "") -> None:
-        """All that is wrong with one entry. place: what stands before its tags in a problem: "78[2]/"."""
+        """Check one message or group entry. place: the prefix of its tags in a problem: "78[2]/"."""
         checks = level.checks
         for tag, value in fields.items():
             check = checks.get(tag)
@@ -111,7 +110,7 @@ class _Checker:
             self._check_rules(fields, rules, place)
 
     def _group(self, tag: str, entries: Value, level: DictionaryLevel, rules: LevelRules, place: str) -> None:
-        """What the level has no check for: a group, or a field that it does not know."""
+        """Check a tag that is not a plain field of this level: a group or an unknown tag."""
         member = level.members.get(tag)
         if member is None or member.group is None:
             self._stranger(tag, entries, place)
@@ -176,7 +175,7 @@ class _Checker:
 
 
 def _check_sections(fields: Fields, dictionary: FixDictionary, findings: CappedProblems) -> None:
-    """Header first, trailer last."""
+    """Check that header fields come first and trailer fields last."""
     header, trailer = dictionary.header.members, dictionary.trailer.members
     reached = 0
     for tag in fields:

@@ -14,12 +14,11 @@ ANY: frozenset[str] = frozenset()  # every value
 
 @dataclass(frozen=True, slots=True)
 class Needs:
-    """Where a level holds all of `when`, it must hold `tags` as well.
+    """A "required if" rule: a message or group entry that matches `when` must also have `tags`.
 
-    group: the level as a path of count tags: "" the message, "78" each allocation, "78/85" each delivery.
-    when: tag -> values that call for `tags`; ANY for every value. Empty: always.
-    tags: what must be there; under a condition, "88|78" is satisfied by either.
-    reason: ends the sentence "… is required".
+    group: the level, as a path of count tags: "" the message, "78" each allocation, "78/85" each delivery.
+    when: tag -> values that trigger the rule, or ANY; empty means always. tags: the required tags; under a
+    condition, "88|78" is satisfied by either. reason: the end of the sentence "… is required".
     """
 
     group: str
@@ -28,7 +27,7 @@ class Needs:
     reason: str
 
     def missing(self, fields: Fields) -> Iterator[tuple[str, tuple[str, ...]]]:
-        """The reason, and the alternatives of each tag that an entry of the level lacks."""
+        """Yield the reason and the acceptable tags for each requirement that `fields` misses."""
         for tag, values in self.when.items():
             if tag not in fields or (values and fields[tag] not in values):
                 return
@@ -40,11 +39,10 @@ class Needs:
 
 @dataclass(frozen=True, slots=True)
 class LevelRules:
-    """The rules of one level and of the groups inside it, arranged so that a sound message costs little.
+    """The "required if" rules of a message or group, indexed so that valid messages pass quickly.
 
-    constant: rules without a condition; always: the tags that they demand.
-    conditional: the tag that must be there for a rule to apply, with the rule.
-    inside: count tag -> rules of the entries of that group.
+    constant: unconditional rules. always: the tags that they require. conditional: each other rule, with a
+    tag that triggers it. inside: count tag -> the rules for that group's entries.
     """
 
     constant: tuple[Needs, ...]
@@ -53,7 +51,7 @@ class LevelRules:
     inside: Mapping[str, "LevelRules"]
 
     def missing(self, fields: Fields) -> list[tuple[str, tuple[str, ...]]]:
-        """What `fields` lacks: the reason, and the alternatives of the tag."""
+        """Return the reason and the acceptable tags for each requirement that `fields` misses."""
         called = [rule for tag, rule in self.conditional if tag in fields]
         if not self.always <= fields.keys():
             called += self.constant
@@ -61,7 +59,7 @@ class LevelRules:
 
 
 def arranged(rules: Iterable[Needs], group: str = "") -> LevelRules:
-    """The `rules` of the level `group` and of the levels inside it."""
+    """Index the rules for the level `group` and, recursively, for the groups inside it."""
     found = tuple(rules)
     here = [rule for rule in found if rule.group == group]
     start = f"{group}/" if group else ""

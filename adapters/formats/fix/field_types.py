@@ -1,7 +1,7 @@
-"""What a FIX field may hold, by the type that the dictionary gives it (FIX 4.4 vol. 1, "Field data types").
+"""Value checks for the FIX data types (FIX 4.4 vol. 1, "Field data types").
 
-A check is a plain callable that is true for an allowed text: most are methods implemented in C, since
-each field of each message passes one. Text that is empty fails every check.
+A check is a plain callable that is true for an allowed text. Most are methods implemented in C, because every
+field of every message passes through one. Empty text fails every check.
 """
 
 import re
@@ -18,7 +18,7 @@ _WEEK = re.compile(r"w[1-5]")
 
 
 def check_of(kind: str, codes: frozenset[str], version: str) -> Check:
-    """The check of a field of type `kind` that allows `codes`, or every value where there are none."""
+    """Build the value check for a FIX field of type `kind`, limited to `codes` if there are any."""
     if codes and kind in _SEVERAL_CODES:
         return lambda value: bool(value) and codes.issuperset(value.split(" "))
     if codes:
@@ -29,7 +29,7 @@ def check_of(kind: str, codes: frozenset[str], version: str) -> Check:
 
 
 def wording(kind: str) -> str:
-    """What a field of type `kind` holds, for the text of a problem."""
+    """Describe the values of a FIX data type for an error message, such as "a whole number"."""
     return _WORDINGS.get(kind, "a text")
 
 

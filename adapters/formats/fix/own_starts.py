@@ -19,7 +19,7 @@ _DIGITS = range(len(str(USER_DEFINED_FIRST)), 10)
 
 
 def started_by_group(pairs: list[Pair], level: DictionaryLevel) -> list[Pair]:
-    """`pairs`, with the sender's own tags behind the tag of the group that starts their entry."""
+    """Reorder pairs so that each group entry starts with a standard tag, not a user-defined one."""
     own = [number for number, (tag, _, _) in enumerate(pairs) if len(tag) in _DIGITS and _is_own(tag)]
     behind_counts = [at for at in own if pairs[at - 1][0] not in level.checks and pairs[at - 1][2].strip("0")]
     if not behind_counts:
@@ -37,7 +37,7 @@ def started_by_group(pairs: list[Pair], level: DictionaryLevel) -> list[Pair]:
 
 
 def _moved(pairs: list[Pair], before: Mapping[str, set[str]]) -> list[Pair]:
-    """Each tag that starts an entry in front of the sender's own that stand directly before it."""
+    """Move each tag that starts an entry in front of the user-defined tags directly before it."""
     found, waiting = list[Pair](), list[Pair]()
     for pair in pairs:
         if _is_own(pair[0]):

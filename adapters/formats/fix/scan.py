@@ -1,12 +1,11 @@
-"""From the bytes of one FIX message to its tree of fields, whatever the bytes are.
+"""Parse the bytes of one FIX message into a tree of fields, however malformed they are.
 
     raw ─ pairs of tag and value ─ framing ─ tree
 
-The dictionary says which fields are data and which tags belong to a group. Data fields may hold the
-separator, so they are cut by the length that stands before them. A message without data fields and in ASCII,
-nearly every one, is cut in one go. What is wrong is noted and reading goes on, so that the sender hears of
-everything and can be answered by his own references. What does not belong where it stands is kept there:
-nothing else reads it.
+The dictionary defines the data fields and the groups. Data fields may contain the separator, so they are cut
+by their preceding length. An ASCII message without data fields, the usual case, is split in one step. Parsing
+continues after a problem, so that the sender gets all problems, under its own references. A misplaced field
+stays where it is in the tree, and nothing else reads it.
 """
 
 from bisect import bisect_right
@@ -41,7 +40,7 @@ _NO_ENTRY = "no entry follows: put the fields of the group behind this count, en
 def pairs_of(
     raw: bytes, dictionary: FixDictionary, charset: str, notes: FixFindings
 ) -> tuple[list[Pair], bool]:
-    """The fields of `raw`, which is not empty, in order, and whether all of them are plain ASCII."""
+    """Split a non-empty FIX message into its tags and values; also return whether all are ASCII."""
     if not raw.endswith(SOH):
         notes.problems.add(
             "10", "", Rule.STRUCTURE, "the last byte is not SOH (0x01): the message is cut off"
@@ -112,12 +111,11 @@ class _Cutter:
 
 @dataclass(frozen=True, slots=True)
 class Scanned:
-    """One message as far as it could be read.
+    """A FIX message, parsed as far as possible.
 
-    message: the value of tag 35, empty where there is none.
-    fields: all but the framing tags 8, 9, 35 and 10.
-    plain: every text is ASCII, so that none can be undecodable.
-    whole: the message was read to its end, so that what is missing is missing.
+    message: the value of tag 35, or empty. fields: all but the framing tags 8, 9, 35 and 10. plain: all text
+    is ASCII, so none is undecodable. whole: the message was read to its end, so an absent field is really
+    missing.
     """
 
     message: str
@@ -133,7 +131,7 @@ def scan(
     notes: FixFindings,
     charset: str = DEFAULT_CHARSET,
 ) -> Scanned:
-    """Read `raw` as one message; note what is wrong with its bytes, framing and groups."""
+    """Parse `raw` as one FIX message, adding problems in its bytes, framing and groups to `notes`."""
     raw = raw.strip(_LINE_ENDS)  # of a file; none belongs to a message
     if not raw:
         notes.problems.add("8", "", Rule.EMPTY, "nothing was sent: send one FIX message")
@@ -198,7 +196,7 @@ def _answerable(
 
 
 def _cut_after_trailer(pairs: list[Pair], tags: list[str], findings: CappedProblems) -> None:
-    """Take away what follows the first CheckSum; one message ends there."""
+    """Remove everything after the first CheckSum, where the message ends."""
     end = tags.index("10") + 1 if "10" in tags else len(tags)
     if end < len(pairs):
         text = "bytes follow CheckSum (10): end the message with it, and send one message at a time"
@@ -225,7 +223,7 @@ def _check_framing(raw: bytes, pairs: list[Pair], begin_string: str, findings: C
 
 
 def _check_counts(raw: bytes, trailer: int, pairs: list[Pair], findings: CappedProblems) -> None:
-    """trailer: where "10=" starts in `raw`."""
+    """Check CheckSum and BodyLength. trailer: the offset of "10=" in `raw`."""
     total = checksum(raw[:trailer])
     if pairs[-1][2] != f"{total:03d}":
         text = f"CheckSum (10) must be {total:03d} for these bytes: compute it over all that stands before it"
@@ -252,7 +250,7 @@ class _Tree:
         self._starts: list[str] = []  # the tag that starts each entry, of every group that is being read
 
     def read(self, level: DictionaryLevel) -> Fields:
-        """The whole message. What the level does not know is kept: the validator speaks of it."""
+        """Read the whole message. Unknown tags are kept for the validator to report."""
         fields: Fields = {}
         members, fields_of, pairs, end = level.members, level.checks, self._pairs, len(self._pairs)
         at = 0
@@ -368,7 +366,7 @@ class _Tree:
         return False
 
     def _twice(self, place: str, value: str, before: Value) -> None:
-        """A repetition is passed over; of two values nobody can tell which is meant."""
+        """Report a repeated tag: an objection if the values are equal, a doubt if they differ."""
         if value == before:
             self._notes.objections.add(place, value, Rule.STRUCTURE, _TWICE)
         else:
@@ -376,7 +374,7 @@ class _Tree:
             self._notes.doubts.add(place, value, Rule.STRUCTURE, text)
 
     def _check_start(self, tag: str, start: str, place: str, number: int, group: DictionaryLevel) -> None:
-        """Where entries start with unlike tags, nobody can tell which field belongs to which."""
+        """Add a doubt if entries start with different tags, which makes their fields ambiguous."""
         if tag != start:
             self._notes.doubts.add(f"{place}[{number}]/{tag}", "", Rule.STRUCTURE, _start_text(group))
 

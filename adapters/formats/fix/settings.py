@@ -1,4 +1,4 @@
-"""FIX in a client's file: which version, and whose dialect of it."""
+"""Client settings of the FIX format: the version and the client's dialect."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -16,13 +16,13 @@ _APPLICATION = {"FIXT.1.1": ("FIX.5.0SP2", "9")}  # the version that a transport
 
 
 class FixSettings(FormatSettings):
-    """Messages of one FIX version. A client with a FIX session gives both settings under [link] instead.
+    """The settings of a client that uses FIX messages.
 
-    begin_string: the version, as tag 8 has it. FIXT.1.1 carries FIX 5.0 SP2.
-    data_dictionary: the client's dialect as a QuickFIX XML file; None for the standard.
-    charset: of the client's texts, which may be in UTF-8 as well, and of Encoded text that it is sent.
-    trade_identifiers: answers list the funds that match, too, with the unique trade identifier (UTI) of each.
-    in_session: a logon has told what a transport carries; else each message does (1128).
+    With a FIX session, the version and dictionary are set under [link] instead. begin_string: the version, as
+    in tag 8; FIXT.1.1 carries FIX 5.0 SP2. data_dictionary: the client's dialect as a QuickFIX XML file; None
+    for the standard. charset: of incoming text (UTF-8 is also read) and outgoing Encoded text.
+    trade_identifiers: answers also list the matched funds, each with its unique trade identifier (UTI).
+    in_session: the logon gave the application version; otherwise each message does (1128).
     """
 
     carried_alone: ClassVar[bool] = True
@@ -43,9 +43,9 @@ class FixSettings(FormatSettings):
 
     @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
-        """One for all messages; each must exist in the version, or be the client's own (U...).
+        """Build the FIX codec. The message type must exist in the version, or be user-defined (U...).
 
-        layout: `begin_string` where a mapping is for one version alone.
+        layout: holds `begin_string` if the mapping is for only one version.
         """
         meant = layout.get("begin_string", self.begin_string)
         if meant != self.begin_string:
@@ -62,7 +62,7 @@ class FixSettings(FormatSettings):
 
 
 class SelfTold(FixFormat):
-    """Messages that say themselves which version they are of, as no logon has."""
+    """A FIXT codec that writes ApplVerID (1128) into each message, for use without a logon."""
 
     def __init__(self, number: str, dictionary: FixDictionary, begin_string: str, charset: str) -> None:
         super().__init__(dictionary, begin_string, expects=charset, encodes=charset, in_order=True)
@@ -70,6 +70,5 @@ class SelfTold(FixFormat):
 
     @override
     def encode(self, messages: Sequence[Decoded]) -> bytes:
-        """See FixFormat."""
         told = {"1128": self._number}
         return super().encode([replace(message, fields={**told, **message.fields}) for message in messages])

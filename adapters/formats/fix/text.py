@@ -1,8 +1,7 @@
-"""Text of FIX fields: bytes in one of the character sets that tag 347 can name, and back.
+"""Convert the text of FIX fields to and from the character sets that tag 347 can name.
 
-Bytes that are no text of the set are kept (as lone surrogates, PEP 383) so that they come out again as
-they came in. A text that Shift_JIS can spell in two ways (NEC and IBM copies of one sign) comes out in the
-usual spelling.
+Undecodable bytes are kept as lone surrogates (PEP 383), so that they are written back unchanged. A character
+with two Shift_JIS codes (the NEC and IBM copies) is written with the usual one.
 """
 
 import re
@@ -50,9 +49,9 @@ _NO_TEXT = re.compile(f"[\ud800-\udfff{_ESCAPE}]")
 
 @lru_cache(256)
 def charset_named(name: str) -> str:
-    """The character set that a sender means by a name: one of CHARSETS, or Python's codec for another.
+    """Resolve a sender's name for a character set to a key of CHARSETS, or else to a Python codec.
 
-    Empty where nobody knows it.
+    Return an empty string for an unknown name.
     """
     if name in CHARSETS:
         return name
@@ -66,7 +65,7 @@ def charset_named(name: str) -> str:
 
 
 def expected(data: bytes, charset: str) -> str:
-    """The text of `data`, in UTF-8 or in the set that its sender usually writes."""
+    """Decode bytes as UTF-8, or failing that in `charset`, the sender's usual character set."""
     text = from_bytes(data, DEFAULT_CHARSET)
     if charset == DEFAULT_CHARSET or is_text(text):
         return text
@@ -75,7 +74,7 @@ def expected(data: bytes, charset: str) -> str:
 
 
 def from_bytes(data: bytes, charset: str) -> str:
-    """The text of `data`; where it is none in `charset`, a reversible one that `is_text` denies."""
+    """Decode bytes in `charset`. Invalid ones give a reversible text for which `is_text` is false."""
     seven_bits = charset != "ISO-2022-JP" or data.isascii()  # Python lets other bytes through there
     for codec in _codecs(charset) if seven_bits else ():
         try:
@@ -88,7 +87,7 @@ def from_bytes(data: bytes, charset: str) -> str:
 
 
 def to_bytes(text: str, charset: str) -> bytes:
-    """`text` in `charset`. Asserts that the set can say it: see `can_say`."""
+    """Encode a text in `charset`. Asserts that this is possible: see `can_say`."""
     if _ESCAPE in text:
         return text.encode("utf-8", "surrogateescape")  # no text: bytes that were kept
     for codec in _codecs(charset):
@@ -102,7 +101,7 @@ def to_bytes(text: str, charset: str) -> bytes:
 
 
 def can_say(text: str, charset: str) -> bool:
-    """Whether every character of `text` exists in `charset`."""
+    """Return whether every character of `text` exists in `charset`."""
     for codec in _codecs(charset):
         try:
             text.encode(codec)
@@ -113,7 +112,7 @@ def can_say(text: str, charset: str) -> bool:
 
 
 def sayable(text: str, charset: str) -> str:
-    """`text` with "?" for each character that `charset` lacks and for control characters."""
+    """Replace control characters, and characters that `charset` lacks, with "?"."""
     return "".join(sign if sign >= " " and can_say(sign, charset) else "?" for sign in text)
 
 
@@ -122,5 +121,5 @@ def _codecs(charset: str) -> tuple[str, ...]:
 
 
 def is_text(value: str) -> bool:
-    """Whether `value` was read without bytes that are no text."""
+    """Return whether a decoded value is free of undecodable bytes."""
     return not _NO_TEXT.search(value)

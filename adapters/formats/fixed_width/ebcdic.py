@@ -37,7 +37,7 @@ class _Page:
 
 
 def decoded(raw: bytes, encoding: str) -> str:
-    """The text of a field. Raises UnicodeDecodeError."""
+    """Decode a field's bytes in EBCDIC or any Python codec. Raises UnicodeDecodeError."""
     if encoding not in PAGES:
         return raw.decode(encoding)
     page = _page(PAGES[encoding])
@@ -49,7 +49,7 @@ def decoded(raw: bytes, encoding: str) -> str:
 
 
 def encoded(text: str, encoding: str) -> bytes:
-    """The bytes of a text, with ? for what the code page lacks."""
+    """Encode a text in EBCDIC or any Python codec, with ? for characters that it lacks."""
     if encoding not in PAGES:
         return text.encode(encoding, "replace")
     page = _page(PAGES[encoding])

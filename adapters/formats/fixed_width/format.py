@@ -1,12 +1,12 @@
-"""Files of fixed width: records of one length, with or without line ends, a header and a trailer.
+"""The codec of fixed-width files: records of one length, with optional line ends, header and trailer.
 
-Decoded.fields is {"@line": …, "header": {field: text}, "trailer": {…}, field: text, …} for a detail alone.
-With `group_by` the details of one group are one message: the fields by which it is grouped stand at the top,
-and all of each detail under "rows". Where the layout has parents, each of them with the details behind it is
-one message: the parent's fields stand at the top.
+Decoded.fields is {"@line": …, "header": {field: text}, "trailer": {…}, field: text, …} for a single detail.
+With `group_by` the details of one group are one message: the grouping fields are at the top, and each whole
+detail is under "rows". If the layout has parent records, each parent and the details after it are one
+message, with the parent's fields at the top.
 
-A wrong field spoils its own message alone. Where records may be missing or moved, nothing of the file is
-used: one has another length, begins as none does, or the trailer counts or adds up otherwise.
+A bad field invalidates only its own message. The whole file is rejected if records may be missing or shifted:
+one has the wrong length or an unknown prefix, or the trailer's counts or totals are wrong.
 """
 
 import codecs
@@ -42,7 +42,7 @@ _DIGITS: Final = ("number", "zoned")
 
 @dataclass(slots=True)
 class RecordRead:
-    """One record. problems: of its fields."""
+    """One parsed record of a fixed-width file, with its number and the problems in its fields."""
 
     number: int
     role: Role
@@ -51,7 +51,7 @@ class RecordRead:
 
 
 class RecordsRefusedError(Exception):
-    """Nothing in this file can be used. Never leaves the format."""
+    """A whole fixed-width file is unusable. Never leaves the format."""
 
     def __init__(self, rule: Rule, text: str, line: int | None = None) -> None:
         super().__init__(text)
@@ -59,7 +59,7 @@ class RecordsRefusedError(Exception):
 
 
 class FixedWidth:
-    """The codec of one kind of file."""
+    """The codec of fixed-width files of one layout."""
 
     def __init__(self, layout: FixedWidthLayout) -> None:
         self._layout = layout
@@ -76,18 +76,18 @@ class FixedWidth:
         self._line_end = re.compile(b"|".join(map(re.escape, self._line_ends)))
 
     def decode(self, raw: bytes) -> tuple[Decoded, ...]:
-        """A message for each detail or group of details; one without fields where the file is refused."""
+        """Decode a message per detail or group of details; a rejected file gives one without fields."""
         try:
             return tuple(self._messages(self._read_all(self._cut(raw), 1)))
         except RecordsRefusedError as refused:
             return (Decoded(self._layout.name, {}, (refused.problem,)),)
 
     def encode(self, messages: Sequence[Decoded]) -> bytes:
-        """The file, with its header and trailer, whose counts and totals are worked out."""
+        """Encode messages as a file with header and trailer, computing the counts and totals."""
         return b"".join(self._bytes(record, fields)[0] for record, fields in self._going_out(messages))
 
     def losses(self, messages: Sequence[Decoded]) -> list[Problem]:
-        """A Problem for each field that is too narrow for its value, or whose characters the file lacks."""
+        """Return a problem for each value that is too wide for its field or cannot be encoded."""
         return [
             build_problem(
                 field=name,
@@ -101,7 +101,7 @@ class FixedWidth:
         ]
 
     def _cut(self, raw: bytes) -> list[bytes]:
-        """The records. Raises RecordsRefusedError where they cannot be told apart."""
+        """Split a file into records. Raises RecordsRefusedError if that is impossible."""
         layout, size = self._layout, self._layout.record_bytes
         if len(raw) > layout.bytes_max:
             text = f"The file has {len(raw):,} bytes, and the limit is {layout.bytes_max:,}: split it."
@@ -121,7 +121,7 @@ class FixedWidth:
         return found
 
     def _unmarked(self, raw: bytes) -> bytes:
-        """A file that says by a mark in which characters an editor has saved it, in those of its layout."""
+        """Convert a file that an editor saved with a byte order mark to the layout's encoding."""
         encoding = next((name for mark, name in _MARKS if raw.startswith(mark)), "")
         if not encoding or self._is_binary or self._layout.is_ebcdic:
             return raw
@@ -132,7 +132,7 @@ class FixedWidth:
             raise RecordsRefusedError(Rule.UNDECODABLE, text) from error
 
     def _is_trimmed(self, raw: bytes) -> bool:
-        """Whether the last record lacks spaces alone: else it may be cut off, which a trailer would show."""
+        """Return whether a short last record lacks only spaces, or a trailer would reveal a cut."""
         has_lines = not self._is_binary and self._line_end.search(raw) is not None
         return has_lines and ("trailer" in self._starts or self._line_end.search(raw[-2:]) is not None)
 
@@ -145,7 +145,7 @@ class FixedWidth:
         return [line[:size] + line[size:].rstrip(space) + space * (size - len(line)) for line in lines]
 
     def _whole(self, raw: bytes) -> list[bytes] | None:
-        """The records, each with all of its bytes and the same line end or none; None if they are not so."""
+        """Split a file into full records with one common line end or none; None if that fails."""
         size = self._layout.record_bytes
         ends = [each for each in self._line_ends if raw.startswith(each, size)]
         if self._is_binary or not self._line_end.search(raw):
@@ -183,7 +183,7 @@ class FixedWidth:
         return read
 
     def _spoil(self, read: RecordRead, kind: FieldOfRecord, raw: bytes, why: str) -> None:
-        """Note that a field of a record is wrong, unless that is known."""
+        """Add a problem for a record's field, unless the field already has one."""
         read.fields[kind.name] = shown = shortened(_shown(raw, kind, self._layout.encoding))
         if all(problem.field != kind.name for problem in read.problems):
             text = why.capitalize() + "."
@@ -212,7 +212,7 @@ class FixedWidth:
         yield from self._told(body, around)
 
     def _told(self, body: list[RecordRead], around: Mapping[Role, RecordRead]) -> Iterator[Decoded]:
-        """The messages of details and parents. around: the header and trailer of their file."""
+        """Build messages from details and parents. around: the file's header and trailer."""
         outer: Fields = {role: read.fields for role, read in around.items()}
         around_it = [problem for read in around.values() for problem in read.problems]
         for group in self._grouped(body):
@@ -233,7 +233,7 @@ class FixedWidth:
             yield Decoded(self._layout.name, fields, tuple(problems[:PROBLEMS_PER_MESSAGE_MAX]), first.number)
 
     def _miscounted(self, parent: RecordRead, details: list[RecordRead]) -> Iterator[Problem]:
-        """A problem for each field in which a parent tells of other details than stand behind it."""
+        """Yield a problem for each count or total of a parent that does not match its details."""
         below: list[tuple[Role, Fields]] = [(read.role, read.fields) for read in details]
         for name, value in self._sums(self._layout.record("parent"), below).items():
             stated = str(parent.fields[name])
@@ -242,7 +242,7 @@ class FixedWidth:
                 yield build_problem(field=name, value=stated, rule=Rule.SUM, text=text, line=parent.number)
 
     def _unshared(self, read: RecordRead, first: RecordRead) -> Iterator[Problem]:
-        """A problem for each shared field in which a detail says otherwise than the first of its group."""
+        """Yield a problem for each shared field in which a detail differs from its group's first."""
         for name in self._layout.shared:
             here, there = read.fields[name], first.fields[name]
             if here != there:
@@ -258,9 +258,9 @@ class FixedWidth:
         return found[0]
 
     def _check(self, trailer: RecordRead, told: Mapping[str, str], unread: Problem | None = None) -> None:
-        """Raise RecordsRefusedError where the trailer says otherwise.
+        """Raise RecordsRefusedError if the trailer's fields differ from the expected values, `told`.
 
-        told: what its fields must say. unread: the first field of the details that could not be read.
+        unread: the first field of the details that could not be read.
         """
         for name, value in told.items():
             stated = trailer.fields[name]
@@ -271,7 +271,7 @@ class FixedWidth:
                 raise RecordsRefusedError(Rule.SUM, text, trailer.number)
 
     def _sums(self, record: Record, below: Sequence[tuple[Role, Fields]]) -> dict[str, str]:
-        """What the fields of a trailer or parent must say that count or add up the records `below`."""
+        """Compute the counts and totals that a trailer or parent must state for the records `below`."""
         roles = Counter(role for role, _ in below)
         told = {name: str(roles[of] if of != "every" else len(below)) for name, of in record.counted.items()}
         for name, of in record.totals.items():
@@ -318,7 +318,7 @@ class FixedWidth:
         yield from details
 
     def _bytes(self, record: Record, fields: Fields) -> tuple[bytes, list[tuple[str, str]]]:
-        """A record as it goes out, and the fields that it cannot hold."""
+        """Encode a record, and list the values that do not fit it."""
         encoding = self._layout.encoding
         raw = bytearray(encoded(" ", encoding) * self._layout.record_bytes)
         raw[: len(self._starts[record.role])] = self._starts[record.role]
@@ -333,7 +333,7 @@ class FixedWidth:
 
 
 def misplaced(role: Role) -> RecordsRefusedError:
-    """Why a file cannot be used whose header or trailer does not stand where it must."""
+    """Build the error for a file whose header is not first, or whose trailer is not last."""
     where = "first" if role == "header" else "last"
     text = (
         f"The {where} record must be the one {role}: the file may be cut off, or several may have been put "
@@ -343,7 +343,7 @@ def misplaced(role: Role) -> RecordsRefusedError:
 
 
 def orphaned(number: int) -> RecordsRefusedError:
-    """Why a file cannot be used in which details come before any parent."""
+    """Build the error for a file in which detail record `number` precedes every parent record."""
     text = (
         f"Record {number} is a detail without a parent before it: records may be missing, so none was used."
     )
@@ -351,7 +351,7 @@ def orphaned(number: int) -> RecordsRefusedError:
 
 
 def _shown(raw: bytes, kind: FieldOfRecord, encoding: str) -> str:
-    """A field that says nothing, as text where it is text."""
+    """Format an invalid field for display, as text if possible, else in hexadecimal."""
     try:
         return raw.hex(" ") if kind.kind in ("packed", "binary") else decoded(raw, encoding)
     except UnicodeDecodeError:
@@ -379,7 +379,7 @@ def _part(messages: Sequence[Decoded], role: str) -> Fields:
 
 
 def total_of(values: Iterable[object]) -> str:
-    """The sum of numbers; what is none has been told, and counts as nothing."""
+    """Add up decimal values and return the sum as text. Non-numbers, reported elsewhere, count as 0."""
     total = sum((parse_summand(str(value)) or 0 for value in values), Decimal(0))
     text = f"{total:f}"
     return (text.rstrip("0").rstrip(".") if "." in text else text) or "0"

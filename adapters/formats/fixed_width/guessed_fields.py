@@ -1,4 +1,4 @@
-"""Where the fields of a sample may be, by its bytes alone."""
+"""Guess the field boundaries of a fixed-width sample from its bytes alone."""
 
 import re
 from collections.abc import Sequence
@@ -18,7 +18,7 @@ Records = dict[str, list[dict[str, Any]]]
 
 
 def guessed_records(lines: Sequence[bytes], encoding: str) -> Records:
-    """The kinds of records and their fields. The first and the last record may be of a kind of their own."""
+    """Guess a sample's record types and their fields, detecting any header and trailer."""
     first, *others = (line[:1] for line in lines)
     has_header = len(lines) > 1 and first not in others
     has_trailer = len(lines) > 2 and others[-1] not in (first, *others[:-1])  # noqa: PLR2004 - with a detail

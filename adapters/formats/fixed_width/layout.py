@@ -1,4 +1,4 @@
-"""What a client's files of fixed width look like, as their mapping states it under [layout]."""
+"""The layout of a client's fixed-width files, as its mapping states it under [layout]."""
 
 from typing import Annotated, Final, Literal, Self
 
@@ -17,12 +17,12 @@ Counted = Literal["detail", "parent", "every"]
 
 
 class FieldOfRecord(BaseModel):
-    """A field. at: its first byte, from 1; without it the field follows the one before.
+    """The definition of one field in a fixed-width record.
 
-    kind: text, filled up with spaces; number, digits filled up with zeros, with a sign before or behind them;
-    zoned, digits of which the last carries the sign (overpunch); packed, two digits to a byte; binary, as the
-    machine has it; double, text of two-byte characters alone, without the bytes that shift to them.
-    decimals: how many of a number's digits stand behind the point, which is not written.
+    at: its first byte, from 1; by default it follows the previous field. kind: text, padded with spaces;
+    number, zero-padded digits with a leading or trailing sign; zoned, digits whose last carries the sign
+    (overpunch); packed, two digits per byte; binary, a big-endian integer; double, only two-byte characters,
+    without shift bytes. decimals: the number of digits after the implied decimal point.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -35,12 +35,12 @@ class FieldOfRecord(BaseModel):
 
 
 class Record(BaseModel):
-    """One kind of record. starts: the text that each record of the kind begins with.
+    """The layout of one record type in a fixed-width file: header, parent, detail or trailer.
 
-    A parent begins a message, and the details behind it belong to that.
-    counts: the field of a trailer or parent that says how many details there are; or several fields, each
-    with what it counts. totals: its fields that add something up, each with the field of the details, or of
-    the parents, that it adds up.
+    starts: the prefix of every record of this type. A parent begins a message, and the details after it
+    belong to that message. counts: the field of a trailer or parent that counts the details, or several
+    fields, each with the records that it counts. totals: its sum fields, each with the field of the details
+    or parents that it adds up.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -68,13 +68,13 @@ class Record(BaseModel):
 
     @property
     def counted(self) -> dict[str, Counted]:
-        """Each field that counts records, with which."""
+        """The record's count fields, each with the records that it counts: detail, parent or every."""
         if isinstance(self.counts, str):
             return {self.counts: "detail"} if self.counts else {}
         return self.counts
 
     def places(self) -> list[tuple[FieldOfRecord, int]]:
-        """Each field with its first byte, from 0. Raises ValueError where two overlap."""
+        """Return each field with its byte offset, from 0. Raises ValueError if two fields overlap."""
         found, end = [], 0
         for each in self.fields:
             start = end if each.at is None else each.at - 1
@@ -86,21 +86,19 @@ class Record(BaseModel):
 
     @property
     def end(self) -> int:
-        """How many bytes there are up to the end of the last field."""
+        """The record's length in bytes up to the end of its last field."""
         last, start = self.places()[-1]
         return start + last.bytes
 
 
 class FixedWidthLayout(BaseModel):
-    """One kind of file. Raises pydantic's ValidationError where its settings are at odds.
+    """The layout of one kind of fixed-width file. Inconsistent settings raise a ValidationError.
 
-    name: what the file is called in Decoded.message. record_bytes: of every record, without its line end.
-    newline: behind each record of files going out; empty where nothing parts them, as in EBCDIC if it is not
-    said. Any line end is read.
-    group_by: details that are equal in these fields are one message; without it each detail is one. Where
-    there are parents, each of them with its details is one.
-    shared: fields that say the same in each detail of a group, such as the price of a block; with parents,
-    those that each detail repeats from its parent.
+    name: the file's name in Decoded.message. record_bytes: the length of every record, without its line end.
+    newline: written after each record; empty for none, the default in EBCDIC. Any line end is read. group_by:
+    details that are equal in these fields form one message; without it each detail does. With parent records,
+    each parent and its details form one. shared: fields that are equal in all details of a group, such as a
+    block's price; with parents, the fields that each detail repeats from its parent.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -152,27 +150,27 @@ class FixedWidthLayout(BaseModel):
 
     @property
     def has_parents(self) -> bool:
-        """Whether the details of a message stand behind a record of its own."""
+        """Whether each message begins with a parent record that precedes its details."""
         return any(record.role == "parent" for record in self.records)
 
     def names(self, role: Role) -> set[str]:
-        """The fields of a role's record; none where it has none."""
+        """Return the field names of the record type with this role; empty if there is none."""
         return {each.name for record in self.records if record.role == role for each in record.fields}
 
     def summed_in(self, name: str) -> Role:
-        """The records whose field a trailer adds up."""
+        """Return the role, "detail" or "parent", of the records whose field `name` is totalled."""
         return "detail" if name in self.names("detail") else "parent"
 
     @property
     def is_ebcdic(self) -> bool:
-        """Whether the files are a mainframe's own."""
+        """Whether the files use an EBCDIC code page."""
         return self.encoding not in ("cp932", "euc_jp", "utf-8")
 
     @property
     def line_end(self) -> str:
-        """What stands behind each record of files going out."""
+        """The line end written after each outgoing record; may be empty."""
         return self.newline if self.newline is not None else "" if self.is_ebcdic else "\r\n"
 
     def record(self, role: Role) -> Record:
-        """The record of a role, which must be there."""
+        """Return the layout of the record type with this role, which must exist."""
         return next(record for record in self.records if record.role == role)

@@ -1,7 +1,7 @@
-"""Numbers that an editor has moved by a character, so that they say a tenth, or a digit of the next field.
+"""Detect numbers shifted by one character in an editor, which lose a digit or gain the next field's.
 
-Such a number has zeros before it and a space at one end. So has every number of a program that writes a space
-for plus, as COBOL's `-9(7)` and `9(7)-` do. The other records of the file tell the two apart.
+Such a number has leading zeros and a space at one end. So has every number from a program that writes a space
+for plus, as COBOL's `-9(7)` and `9(7)-` do. The file's other records tell the two cases apart.
 """
 
 from collections.abc import Sequence
@@ -14,7 +14,7 @@ MOVED: Final = "zeros and spaces in one number: before it a character is missing
 
 
 def moved(cells: Sequence[bytes], kind: FieldOfRecord, encoding: str) -> list[int]:
-    """The places of the numbers that have moved. cells: the bytes of one field, in each record."""
+    """Return the indexes of the records whose number is shifted. cells: one field's bytes per record."""
     space, zero, no_digits = (encoded(each, encoding) for each in (" ", "0", " +-"))
     spaced = [
         at

@@ -1,4 +1,4 @@
-"""Files of fixed width with very many records, a section at a time. Header and trailer belong to each."""
+"""Read very large fixed-width files a section at a time. Each section gets the header and trailer."""
 
 import os
 from codecs import BOM_UTF8
@@ -29,24 +29,24 @@ from adapters.sections import NO_SECTION, ROWS_MAX, Keys, Place, Section, Survey
 from canonical.problems import Problem, Rule
 
 WHOLE_BYTES_MAX: Final = 20_000_000
-"""A larger file is not read whole: if it cannot be cut, the client hears why."""
+"""The largest file that is read whole. A larger one that cannot be cut is rejected with the reason."""
 
 _READ_RECORDS: Final = 1_000
 _END_BYTES: Final = 1_000
 
 
 class _RecordFacts(BaseModel):
-    """What a section must know of its file. between: the bytes from one record to the next."""
+    """The facts about a file that a section needs. between: the length of the line end, in bytes."""
 
     between: int = Field(ge=0, le=2)
     around: dict[Role, dict[str, str]]
 
 
 class SectionedFixedWidth(FixedWidth):
-    """The codec of one kind of file, which may be large."""
+    """A fixed-width codec that can also read a large file section by section."""
 
     def survey(self, file: BinaryIO) -> Survey:
-        """See SectionedFormat. Only records that all have the same line end can be cut."""
+        """Find where a file can be cut into sections. All its records must have the same line end."""
         size = file.seek(0, os.SEEK_END)
         if size > self._layout.bytes_max and "bytes_max" in self._layout.model_fields_set:
             text = f"The file has {size:,} bytes, and the limit is {self._layout.bytes_max:,}: split it."
@@ -57,7 +57,7 @@ class SectionedFixedWidth(FixedWidth):
             return Survey() if size <= WHOLE_BYTES_MAX else Survey(problems=(refused.problem,))
 
     def decode_section(self, section: Section, raw: bytes) -> tuple[Decoded, ...]:
-        """See SectionedFormat."""
+        """Decode the messages in one section of a large file. See SectionedFormat."""
         size = self._layout.record_bytes
         try:
             known = _RecordFacts.model_validate(section.known)
@@ -196,7 +196,7 @@ class SectionedFixedWidth(FixedWidth):
 
 
 class _RecordSurvey:
-    """What is kept of the parents and details that were looked over. rows: how many they are."""
+    """Running counts, totals and keys of the parents and details seen. rows: their number."""
 
     def __init__(self, layout: FixedWidthLayout) -> None:
         self.rows, self.keys = 0, Keys()

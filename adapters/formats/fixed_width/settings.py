@@ -1,4 +1,4 @@
-"""Files of fixed width in a client's file: what they look like stands with each mapping, under [layout]."""
+"""Client settings of the fixed-width format. Each mapping describes its files under [layout]."""
 
 from collections.abc import Mapping
 from typing import Any, Literal
@@ -11,11 +11,11 @@ from adapters.formats.fixed_width.sections import SectionedFixedWidth
 
 
 class FixedWidthSettings(FormatSettings):
-    """Records with a fixed number of bytes."""
+    """The settings of a client that uses files of fixed-width records."""
 
     kind: Literal["fixed_width"] = "fixed_width"  # pyright: ignore[reportIncompatibleVariableOverride] - frozen
 
     @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
-        """One for each kind of file."""
+        """Build the codec for one file layout."""
         return SectionedFixedWidth(FixedWidthLayout.model_validate({"name": message, **layout}))

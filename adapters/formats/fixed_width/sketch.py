@@ -1,9 +1,8 @@
-"""A first layout for a sample of fixed width, best from the client's own list of its fields.
+"""Infer a draft layout from a fixed-width sample, preferably with the client's own field list.
 
-Such a list has a row for each field, in the words of whoever wrote it: name, first byte, bytes, and perhaps
-the kind of record, how a number is written, and its decimals. COBOL pictures such as S9(9)V99 COMP-3 are
-understood.
-Without a list the fields are guessed from the bytes, which cannot tell two numbers side by side apart.
+Such a list has a row for each field, under headings of its author's choice: name, first byte, length, and
+perhaps record type, number format and decimals. COBOL pictures such as S9(9)V99 COMP-3 are understood.
+Without a list the fields are guessed from the bytes, which cannot separate two adjacent numbers.
 """
 
 import re
@@ -103,9 +102,9 @@ class _Record:
 
 
 def sketch(raw: bytes, described: Described) -> Sketch | None:
-    """What the sample looks like; None where its records have no common length.
+    """Infer a draft layout and its columns from a sample; None if its records vary in length.
 
-    Raises ValueError, with what is wrong, where the client's list contradicts itself.
+    Raises ValueError, with the reason, if the client's field list (`described`) contradicts itself.
     """
     records = _described(described)
     size = max((_end(record.fields) for record in records), default=0)
@@ -148,7 +147,7 @@ def sketch(raw: bytes, described: Described) -> Sketch | None:
 
 
 def places(layout: FixedWidthLayout) -> NativePlaces:
-    """The fields; those of a header by `header/name`. With groups or parents, the details stand in `rows`."""
+    """Return the field paths that a mapping may use, such as `header/name`, per message and per row."""
     details = frozenset((*(each.name for each in layout.record("detail").fields), LINE))
     around = frozenset(
         f"{record.role}/{each.name}"
@@ -231,7 +230,7 @@ def _numbered(name: str, number: int) -> str:
 
 
 def _cell(row: Mapping[str, str], names: Sequence[str]) -> str:
-    """What the list says in the first of its columns that is called so."""
+    """Return a field list row's text in the first column that has one of these names."""
     plain = {re.sub(r"[\W_]", "", unicodedata.normalize("NFKC", name).casefold()): name for name in row}
     return next(
         (unicodedata.normalize("NFKC", row[plain[name]]).strip() for name in names if name in plain), ""
@@ -239,7 +238,7 @@ def _cell(row: Mapping[str, str], names: Sequence[str]) -> str:
 
 
 def _placed(said: dict[str, str]) -> dict[str, str]:
-    """The same with bare numbers for places and lengths, also for 8-19 in one cell, and for 12 bytes."""
+    """Reduce positions and lengths to bare numbers, also from "8-19" and "12 bytes"."""
     if found := _RANGE.fullmatch(said["at"]):
         said |= {"at": found[1], "end": said["end"] or found[2]}
     return said | {asked: _WITH_UNIT.sub(r"\1", said[asked]) for asked in ("at", "end", "bytes")}
@@ -263,7 +262,7 @@ def _field(said: Mapping[str, str]) -> dict[str, Any]:
 
 
 def _written(kind: str, name: str) -> tuple[str, int, int]:
-    """How a field is written, its decimals, and its bytes as far as a COBOL picture says them."""
+    """Return a field's kind, decimals and length, as far as a type or COBOL picture gives them."""
     word = kind.upper().removeprefix("PIC ").strip()
     if found := _PICTURE.fullmatch(word.replace(" ", "")):
         whole, part = _digits(found["whole"]), _digits(found["part"] or "")
@@ -299,7 +298,7 @@ def _end(fields: Sequence[Mapping[str, Any]]) -> int:
 
 
 def _name_starts(records: Sequence[_Record], lines: Sequence[bytes], encoding: str) -> None:
-    """How the records of each kind begin, by the first and the last of the sample."""
+    """Infer each record type's prefix from typical records of the sample."""
     if len(records) < 2:  # noqa: PLR2004 - one kind needs no telling apart
         return
     typical = {"header": lines[0], "detail": lines[len(lines) // 2], "trailer": lines[-1]}
@@ -313,7 +312,7 @@ def _name_starts(records: Sequence[_Record], lines: Sequence[bytes], encoding: s
 
 
 def _codes(described: Described) -> dict[str, dict[str, str]]:
-    """What the client's list says of the codes of each field: "1:売 3:買"."""
+    """Parse each field's codes, such as "1:売 3:買", from the client's field list."""
     rows = ((_cell(row, _ASKED["name"]), _cell(row, _ASKED["codes"])) for row in described)
     return {name: dict(_CODE.findall(text)) for name, text in rows}
 
@@ -342,7 +341,7 @@ def _each_column(layout: Mapping[str, Any], messages: Sequence[Mapping[str, Any]
 
 
 def _add_counts(layout: Mapping[str, Any], columns: Sequence[Column]) -> None:
-    """Which fields of the trailer count or add up the details, by what they say in the sample."""
+    """Mark the trailer's fields whose sample values equal a count or a total of the records."""
     trailer = next((record for record in layout["records"] if record["role"] == "trailer"), None)
     if trailer is None:
         return

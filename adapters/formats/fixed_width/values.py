@@ -1,7 +1,7 @@
-"""The bytes of one field and what they say: texts, and the ways in which mainframes write numbers.
+"""Convert the fields of fixed-width records between bytes and text, mainframe numbers included.
 
-A number has its decimal point in the text and no zeros that say nothing: "00284550" with two decimals is
-"2845.5". A field of spaces alone says nothing: "".
+As text, a number has a decimal point and no redundant zeros: "00284550" with two decimals is "2845.5". A
+field of spaces is "".
 """
 
 import re
@@ -12,7 +12,7 @@ from adapters.formats.fixed_width.layout import FieldOfRecord
 from adapters.formats.fixed_width.moved import MOVED
 
 OVERFLOW: Final = "*"
-"""Fills a field that is too narrow for what it has to say, as COBOL does: half a number would be another."""
+"""The filler for a value that overflows its field, as in COBOL: a cut number would be a wrong one."""
 
 _TEXTS: Final = ("text", "double")
 _WIDE: Final = {code: code + 0xFEE0 for code in range(0x21, 0x7F)} | {0x20: 0x3000}
@@ -26,7 +26,7 @@ _PACKED_MINUS: Final = "db"
 
 
 def said(raw: bytes, kind: FieldOfRecord, encoding: str) -> str:
-    """What a field says. Raises ValueError, with what to do, where its bytes are none of its kind."""
+    """Parse a field's bytes into text. Raises ValueError, with advice, if they do not fit its kind."""
     if kind.kind == "packed":
         return _pointed(*_unpacked(raw), kind.decimals)
     if kind.kind == "binary":
@@ -45,7 +45,7 @@ def said(raw: bytes, kind: FieldOfRecord, encoding: str) -> str:
 
 
 def written(text: str, kind: FieldOfRecord, encoding: str) -> tuple[bytes, bool]:
-    """The bytes of a field, filled up, and whether they say all of `text`."""
+    """Encode and pad a field's value; also return whether the field holds all of `text`."""
     space, full = encoded(" ", encoding), encoded(OVERFLOW, encoding) * kind.bytes
     if kind.kind == "double":
         raw = encoded(text.translate(_WIDE), encoding).removeprefix(OUT).removesuffix(IN)

@@ -1,8 +1,8 @@
-"""Around ISO 20022 messages: the XML of a file, and the elements that hold AppHdr and Document.
+"""Find the AppHdr and Document elements of ISO 20022 messages in a file, whatever wraps them.
 
-There is no one wrapper in the standard: a Document may come bare, below any root beside its AppHdr, or many
-of them in a business file (head.002 Xchg); files from the SWIFT network have no root around the two at all.
-So messages are found by what they are, wherever they stand.
+The standard has no single wrapper: a Document may come bare, under any root beside its AppHdr, or with many
+others in a business file (head.002 Xchg); files from the SWIFT network have no common root at all. So
+messages are recognized by their own elements, wherever these are.
 """
 
 from dataclasses import dataclass
@@ -27,9 +27,9 @@ class BusinessMessage:
 
 
 def found_in(root: etree._Element) -> list[BusinessMessage]:
-    """Every Document below or at `root`, in order, each with the AppHdr that belongs to it.
+    """Find every Document at or below `root`, in order, each paired with its AppHdr.
 
-    That is the one before it; or the one behind it, where each message has an element of its own around it.
+    The AppHdr precedes its Document, or may follow it if the two are alone in an enclosing element.
     """
     pairs: list[BusinessMessage] = []
     header: etree._Element | None = None
@@ -49,7 +49,7 @@ def found_in(root: etree._Element) -> list[BusinessMessage]:
 
 
 def text_within(root: etree._Element) -> bytes:
-    """The XML that stands as text in a wrapper, escaped or as CDATA; empty if there is none."""
+    """Extract XML that a wrapper embeds as escaped text or CDATA; empty if there is none."""
     texts = (str(element.text or "").strip() for element in root.iter() if isinstance(element.tag, str))
     return "\n".join(text for text in texts if text.startswith("<")).encode("utf-8-sig")
 
@@ -85,7 +85,7 @@ def _is_document(element: etree._Element) -> bool:
 
 
 def message_of(element: etree._Element) -> str:
-    """The message that an element's namespace names, "setr.027.001.05"; empty where it names none."""
+    """Return the message type in an element's namespace, such as "setr.027.001.05", or ""."""
     return _named(str(element.tag))[0]
 
 
@@ -98,7 +98,7 @@ def _named(tag: str) -> tuple[str, str]:
 
 
 def file_faults(root: etree._Element, documents: int) -> Faults:
-    """What is wrong with a business file (head.002): its description, or fewer documents than it says."""
+    """Check a business file's (head.002) description and document count. Other files pass."""
     if message_of(root) != BUSINESS_FILE:
         return Faults()
     reading = DocumentReader(root)

@@ -1,8 +1,8 @@
-"""The texts of ISO 20022: what a simple type of a schema allows, as a check that says what is wrong.
+"""Value checks for the simple types of ISO 20022 schemas, each of which explains a failure.
 
-Types: the bases and facets that the ISO 20022 catalogue uses (XML Schema 1.0 part 2). Narrower than the
-standard on purpose: years 0001 to 9999 and hours 00 to 23, so that every accepted date is a real one to
-its reader.
+They cover the bases and facets that the ISO 20022 catalogue uses (XML Schema 1.0 part 2). They are stricter
+than the standard on purpose: years 0001 to 9999 and hours 00 to 23, so that every accepted date is a real one
+to its reader.
 """
 
 import re
@@ -22,7 +22,7 @@ Check: TypeAlias = Callable[[str], Fault | None]
 
 
 class Facets(TypedDict, total=False):
-    """One simple type as the tables hold it; lengths in characters, digits in decimal digits."""
+    """The constraints of one XML Schema simple type. Lengths are in characters, digits decimal."""
 
     base: Required[str]
     codes: list[str]
@@ -36,9 +36,9 @@ class Facets(TypedDict, total=False):
 
 @dataclass(frozen=True, slots=True)
 class Text:
-    """A text: its check, and whether XML space around it does not count (numbers, dates; not strings).
+    """An XML Schema simple type: its value check, and whether to trim white space (not for strings).
 
-    kept: how many characters say all: a date is the same day with a time zone behind it.
+    kept: how many leading characters to keep, which drops the time zone from a date.
     """
 
     check: Check
@@ -47,9 +47,9 @@ class Text:
 
 
 def text_of(facets: Facets) -> Text:
-    """The check for one simple type.
+    """Build a simple type, with its value check, from its facets.
 
-    Raises KeyError where its base is none of the known ones: a defect of the table.
+    Raises KeyError for an unknown base type, which is a defect in the table.
     """
     if facets["base"] == "string":
         return Text(_string_check(facets), trimmed=False)

@@ -51,20 +51,18 @@ _IDENTIFIER = re.compile(r"[a-z]{4}\.\d{3}\.\d{3}\.\d{2}").fullmatch
 
 
 class Iso20022:
-    """A codec of one client's ISO 20022 messages.
+    """The codec of one client's ISO 20022 messages.
 
-    wrapper: the root of what is sent: a name, also in Clark notation ("{urn:x}Envelope"), "Xchg" for a
-        business file (head.002), or "" for none: each file then holds one message.
-    header: whether AppHdr is written before each Document; if not said, where there is a wrapper.
-    versions: "setr.044.001.02", where what is sent has another version than the newest.
-    xsd_dir: where the operator keeps schemas of iso20022.org ("setr.027.001.05.xsd"); messages that pass
-        the tables are then held against these too. Read once, here.
-    signed_by: certificates, in PEM form. Each message must be signed with one of them, and only what is
-        signed is read.
-    bytes_max: the largest file that is read at all, in bytes.
+    wrapper: the root element of outgoing files: a name, also in Clark notation ("{urn:x}Envelope"), "Xchg"
+    for a business file (head.002), or "" for none, with one message per file. header: whether to write AppHdr
+    before each Document; by default only with a wrapper. versions: versions to send in place of the newest,
+    such as "setr.044.001.02". xsd_dir: the operator's schemas from iso20022.org ("setr.027.001.05.xsd"), read
+    once here; messages that pass the built-in tables are validated against them too. signed_by: PEM
+    certificates; each message must be signed with one of them, and only signed content is read. bytes_max:
+    the size limit of a file.
 
-    Raises ValueError for a wrapper that is no XML name, a directory without a schema of a known message, or
-    `signed_by` without a certificate.
+    Raises ValueError if the wrapper is not an XML name, the directory has no schema of a known message, or
+    `signed_by` has no certificate.
     """
 
     def __init__(
@@ -85,7 +83,7 @@ class Iso20022:
         self._bytes_max = bytes_max
 
     def decode(self, raw: bytes) -> tuple[Decoded, ...]:
-        """The messages in `raw` with all that is wrong with each; at least one, with problems."""
+        """Decode each message in a file, with all its problems. Always returns at least one."""
         root = parsed(raw, self._bytes_max)
         if isinstance(root, Problem):
             return (Decoded("", {}, (root,)),)
@@ -104,9 +102,9 @@ class Iso20022:
         return tuple(self._each(raw, pairs, replace(of_file, room=room)))
 
     def encode(self, messages: Sequence[Decoded]) -> bytes:
-        """The bytes of `messages` in one file; fields in any order.
+        """Encode messages, whose fields may be in any order, as one XML file.
 
-        Raises ValueError for fields that break the rules of their message: a mistake in a mapping.
+        Raises ValueError if fields break their message's rules, which indicates an error in a mapping.
         """
         roots = [self._written(message) for message in messages]
         if not self._wrapper:
@@ -142,7 +140,7 @@ class Iso20022:
     def _decoded_if_signed(
         self, pair: BusinessMessage, sent: BusinessMessage, of_file: Faults, *, is_alone: bool
     ) -> Decoded:
-        """What is signed of a message; where that is not enough, all of it with a problem, for the answer."""
+        """Decode a message's signed content; if that fails, decode all of it and add a problem."""
         assert self._signers is not None
         if sent.document is None:
             return self._decoded(pair, of_file)
@@ -200,7 +198,7 @@ class Iso20022:
         return FieldsOfShape(body, fields.shape) if isinstance(fields, FieldsOfShape) else body
 
     def _written(self, message: Decoded) -> list[etree._Element]:
-        """AppHdr, where given, and Document. What is written has been read back and found without fault."""
+        """Build the AppHdr, if any, and the Document. Both are validated by reading them back."""
         body = dict(message.fields)
         header = body.pop("AppHdr", None)
         if message.message not in MESSAGES:
@@ -266,7 +264,7 @@ def _bytes(root: etree._Element, *, declared: bool = True) -> bytes:
 
 
 def _whole(element: etree._Element, message: str) -> etree._Element:
-    """The Document that an element is; one around it where it is what stands in a Document."""
+    """Return the element if it is a Document, or wrap it in one if it is a message's own root."""
     name = etree.QName(element)
     if name.localname not in group_of(tree(known(message) or message)).members:
         return element

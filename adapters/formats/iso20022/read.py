@@ -1,4 +1,4 @@
-"""XML elements to fields, with every fault of the message on the way.
+"""Convert the XML elements of an ISO 20022 message to fields, collecting every fault.
 
     <Amt Ccy="JPY">56972601</Amt>   {"Amt": {"@Ccy": "JPY", "#": "56972601"}}
     <TxId>A1</TxId>                 {"TxId": "A1"}
@@ -38,14 +38,13 @@ BIC_NAMES = ("AnyBIC", "BIC", "BICFI", "BICOrBEI")
 
 @dataclass(frozen=True, slots=True)
 class Faults:
-    """What is wrong with a message, by what that does to it.
+    """The faults found in an ISO 20022 message, grouped by their consequence.
 
-    problems: it cannot be understood, or is false: they refuse it.
-    doubts: nobody can tell what an element says: a text that is none of its kind, or two that differ. They
-    refuse the message where its mapping reads the element.
-    objections: the standard forbids it, and what is meant is plain: another order, an unknown element, a
-    missing one. Whether the message can do without is for the mapping to say. Made when asked for.
-    room: how many objections are kept.
+    problems: the message is unintelligible or false, and is rejected. doubts: an element is invalid for its
+    type, or is repeated with different values; the message is rejected if its mapping reads that element.
+    objections: deviations from the standard whose meaning is clear, such as a wrong order or an unknown or
+    missing element. The mapping decides whether they matter, and they are built only on demand. room: the
+    maximum number of objections that are stored.
     """
 
     problems: list[Problem] = field(default_factory=list)
@@ -54,24 +53,24 @@ class Faults:
     room: int = PROBLEMS_PER_MESSAGE_MAX
 
     def made_objections(self) -> tuple[Problem, ...]:
-        """The first of them."""
+        """Build the deferred objections as problems, up to the limit for one message."""
         return tuple(make() for make in self.objections[:PROBLEMS_PER_MESSAGE_MAX])
 
     @property
     def every(self) -> tuple[Problem, ...]:
-        """All of them."""
+        """All problems, doubts and objections, in that order."""
         return (*self.problems, *self.doubts, *self.made_objections())
 
     def __bool__(self) -> bool:
-        """Whether there are any."""
+        """Return whether any fault was found."""
         return bool(self.problems or self.doubts or self.objections)
 
 
 class DocumentReader:
-    """Reads Documents and AppHdrs; `faults` grow as it reads.
+    """A validating reader of Document and AppHdr elements, which adds its findings to `faults`.
 
-    top: the element that paths are counted from. Within a Document they start below the message's own
-    root ("TradDtls/Sd"), within any other element they start with it ("AppHdr/BizMsgIdr").
+    top: the element at which paths start. In a Document they start below the message's own root
+    ("TradDtls/Sd"); in any other element they start with its name ("AppHdr/BizMsgIdr").
     """
 
     def __init__(self, top: etree._Element, faults: Faults | None = None) -> None:
@@ -82,7 +81,7 @@ class DocumentReader:
         self._elements = 0
 
     def fields(self, element: etree._Element, group: ElementGroup) -> Fields:
-        """The fields of what stands below `element`."""
+        """Read the children of `element` into fields, validating them against `group`."""
         found: Fields = {}
         self._elements += len(element)
         if self._elements > ELEMENTS_MAX:
@@ -123,7 +122,7 @@ class DocumentReader:
             self.faults.problems.append(self._problem(self._top, Rule.TOO_LARGE, said, "", ""))
 
     def _alike(self, child: etree._Element, tag: str, group: ElementGroup) -> GroupElement | None:
-        """What an element means that only lacks its namespace, or goes by its name in another version."""
+        """Find the member meant by an element without a namespace, or named as in another version."""
         space, _, name = tag.rpartition("}")
         if space and space != self._prefix[:-1]:
             return None
@@ -158,7 +157,7 @@ class DocumentReader:
         return self._open(element, node)
 
     def _text(self, element: etree._Element, node: Text, *, may_lack: bool = False) -> str:
-        """may_lack: without a text the element says nothing. An amount without one may have lost it."""
+        """Read and check a text. may_lack: it may be empty, unlike an amount, which may have been lost."""
         text = element.text or ""
         if node.trimmed:
             text = text.strip(XML_SPACE)
@@ -238,7 +237,7 @@ class DocumentReader:
     def _check_required(
         self, element: etree._Element, group: ElementGroup, found: Fields, astray: set[str]
     ) -> None:
-        """Report what is missing, but not what was sent as something unknown: that has been said."""
+        """Report missing elements, except those already reported as unknown."""
         if group.is_choice:
             if group.required and not found and not astray:
                 self.object(element, Rule.REQUIRED, f"nothing within: send one of {_named(group)}")
@@ -266,7 +265,7 @@ class DocumentReader:
     def doubt(
         self, element: etree._Element, rule: Rule, text: str, *, value: str = "", below: str = ""
     ) -> None:
-        """Note what nobody can tell of `element`, or of what stands or should stand `below` it."""
+        """Record that the value of `element`, or of the path `below` it, is invalid or ambiguous."""
         doubts = self.faults.doubts
         if len(doubts) < PROBLEMS_PER_MESSAGE_MAX:
             doubts.append(self._problem(element, rule, text, value, below))
@@ -277,7 +276,7 @@ class DocumentReader:
     def object(
         self, element: etree._Element, rule: Rule, text: str, *, value: str = "", below: str = ""
     ) -> None:
-        """Note what the standard forbids and everybody understands."""
+        """Record a deviation from the standard that leaves the meaning clear."""
         if len(self.faults.objections) < self.faults.room:
             self.faults.objections.append(partial(self._problem, element, rule, text, value, below))
 
@@ -286,7 +285,7 @@ class DocumentReader:
 
 
 def problem_at(element: etree._Element | None, where: str, rule: Rule, text: str, value: str = "") -> Problem:
-    """A problem at an element's line, with field, value and text cut to what a problem may carry."""
+    """Build a problem at an element's line, shortening its field, value and text to their limits."""
     return Problem(
         field=where if len(where) <= FIELD_MAX else "…" + where[1 - FIELD_MAX :],
         value=shortened(value),
@@ -297,7 +296,7 @@ def problem_at(element: etree._Element | None, where: str, rule: Rule, text: str
 
 
 def path_of(element: etree._Element, top: etree._Element, below: str = "") -> str:
-    """Where `element`, or something `below` it, stands, as a sender would say it: "Refs[2]/Ref/BlckId"."""
+    """Format the path from `top` to `element`, or to `below` it, such as "Refs[2]/Ref/BlckId"."""
     steps: list[str] = [below] if below else []
     at: etree._Element | None = element
     while at is not None and at is not top:

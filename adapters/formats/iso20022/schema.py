@@ -1,6 +1,6 @@
-"""The official schemas, where an operator has them: a second opinion on messages that pass the tables.
+"""Optional validation against the official XSD schemas, for messages that pass the built-in tables.
 
-They come from iso20022.org and cannot be shipped. Files are read once, at construction.
+The schemas come from iso20022.org and cannot be shipped. Files are read once, at construction.
 """
 
 from collections.abc import Iterable
@@ -14,9 +14,9 @@ from canonical.problems import Problem, Rule
 
 
 class Schemas:
-    """Schemas by message, of the files that a directory has.
+    """The official ISO 20022 XSD schemas in an operator's directory, by message type.
 
-    Raises ValueError where it has none for any of `messages`, or one that is no schema.
+    Raises ValueError if none of `messages` has a schema there, or a file is not a schema.
     """
 
     def __init__(self, directory: Path, messages: Iterable[str]) -> None:
@@ -29,11 +29,11 @@ class Schemas:
 
     @property
     def messages(self) -> tuple[str, ...]:
-        """The messages that are checked; the others pass unseen."""
+        """The message types that have a schema. Other types are not checked."""
         return tuple(self._schemas)
 
     def problems(self, top: etree._Element, message: str) -> list[Problem]:
-        """What the schema of `message` finds wrong with a Document or AppHdr; nothing where there is none."""
+        """Validate a Document or AppHdr against the schema of `message`; no problems without one."""
         schema = self._schemas.get(message)
         if schema is None:
             return []

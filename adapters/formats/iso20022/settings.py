@@ -1,4 +1,4 @@
-"""ISO 20022 in a client's file."""
+"""Client settings of the ISO 20022 format."""
 
 from collections.abc import Mapping
 from functools import cache
@@ -31,15 +31,14 @@ def _version_sent(version: str) -> str:
 
 
 class Iso20022Settings(FormatSettings):
-    """Messages with their business application header.
+    """The settings of a client that uses ISO 20022 messages with the business application header.
 
-    xsd_folder: schemas of iso20022.org to check messages against, beside the built-in rules.
-    wrapper: the element around what is sent: a name, "Xchg" for a business file (head.002), or "" for none.
-    header: whether AppHdr stands before each Document that is sent.
-    one_in_file: whether each message is sent as a file of its own, as it is without a wrapper.
-    versions: of messages that are sent in another version than the newest.
-    signed_by: certificates in PEM form. Each message must be signed with one of them, in its header, and only
-    what is signed is read.
+    xsd_folder: schemas from iso20022.org to validate messages against, besides the built-in rules. wrapper:
+    the root element of outgoing files: a name, "Xchg" for a business file (head.002), or "" for none. header:
+    whether to send AppHdr before each Document. one_in_file: whether to send each message as its own file, as
+    is done without a wrapper. versions: message versions to send in place of the newest. signed_by: PEM
+    certificates. Each message must be signed with one of them, in its header, and only signed content is
+    read.
     """
 
     objects: ClassVar[bool] = True
@@ -57,12 +56,12 @@ class Iso20022Settings(FormatSettings):
     @property
     @override
     def sends_alone(self) -> bool:
-        """Whether each message is a file of its own."""
+        """Whether each outgoing message gets its own file."""
         return self.one_in_file or not self.wrapper
 
     @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
-        """One for all messages."""
+        """Return the one codec for all of this client's message types."""
         try:
             certificates = self.signed_by.read_bytes() if self.signed_by is not None else None
             return _codec(self.xsd_folder, certificates, self.wrapper, self.header, self.versions)
@@ -83,7 +82,7 @@ def _codec(
     header: bool,  # noqa: FBT001 - lru_cache
     versions: tuple[str, ...],
 ) -> Iso20022:
-    """Schemas take a while to read."""
+    """Build a codec. It is cached because schemas are slow to read."""
     return Iso20022(
         wrapper=wrapper, header=header, versions=versions, xsd_dir=xsd_folder, signed_by=certificates
     )

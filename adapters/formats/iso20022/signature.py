@@ -1,11 +1,11 @@
-"""Signatures of business messages: what a pinned certificate has signed, and nothing else.
+"""Verify XML signatures of ISO 20022 messages against pinned certificates, keeping only signed content.
 
-A header holds one XML signature, AppHdr/Sgntr. By ISO 20022 it covers the header, as a file of its own
-without the signature (URI=""), and the Document, which a reference without a URI names. Programs for XML in
-general sign the whole file instead. Both are taken. What comes out is made of the signed bytes alone.
+A header holds one XML signature, AppHdr/Sgntr. Under ISO 20022 it covers the header, as a separate file
+without the signature (URI=""), and the Document, named by a reference without a URI. General XML tools sign
+the whole file instead. Both forms are accepted, and the result is built from the signed bytes alone.
 
-A certificate counts for as long as the client's file names it: its own dates are not looked at, so that a
-message reads the same whenever it is read.
+A certificate is valid for as long as the client's settings name it. Its own dates are ignored, so that a
+message gives the same result whenever it is read.
 """
 
 from typing import Any
@@ -38,9 +38,9 @@ _DIGESTS = frozenset((DigestAlgorithm.SHA256, DigestAlgorithm.SHA384, DigestAlgo
 
 
 class Signers:
-    """The certificates of those who may sign a client's messages.
+    """A verifier of XML signatures that holds the certificates allowed to sign a client's messages.
 
-    Raises ValueError where `certificates` holds none in PEM form.
+    Raises ValueError if `certificates` contains none in PEM form.
     """
 
     def __init__(self, certificates: bytes) -> None:
@@ -50,10 +50,10 @@ class Signers:
             raise ValueError(f"signed_by: no certificates in PEM form: {error}") from error
 
     def signed(self, sent: BusinessMessage, *, is_alone: bool) -> BusinessMessage | str:
-        """A message made of what is signed of it, or why that is not enough, and what to do.
+        """Verify a message's signature; return its signed content, or a text with the reason for failure.
 
-        sent: as it came, white space and all. is_alone: no other message is in its file, which may then be
-        signed as a whole.
+        sent: the message as received, white space included. is_alone: it is the only message in its file,
+        which may then be signed as a whole.
         """
         header, document = sent.header, sent.document
         assert document is not None

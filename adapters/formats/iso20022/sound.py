@@ -1,8 +1,8 @@
-"""Reads the elements of a sound message quickly: into the same fields that reading with care finds.
+"""A fast path that reads a valid ISO 20022 message into the same fields as the full reader does.
 
-Most messages of a client have the same elements in the same order. Whether these may stand so, and what
-becomes of each, is worked out once for all messages of one form. Then their texts alone are left to check.
-What is not sound, or rare, is left to `read`.
+Most of a client's messages have the same elements in the same order. Their structure is validated, and its
+conversion prepared, once for each such shape; after that only the texts need checking. Invalid or unusual
+messages are left to `read`.
 """
 
 from collections.abc import Callable, Sequence
@@ -25,15 +25,15 @@ Make: TypeAlias = Callable[[Sequence[str]], Value]
 
 
 class UnsoundDocumentError(Exception):
-    """Something in the message asks for care."""
+    """A message is invalid or unusual, so the full reader must handle it in place of the fast path."""
 
 
 @dataclass(eq=False, slots=True)
 class Form:
-    """Messages with the same elements in the same order.
+    """A prepared reader for ISO 20022 messages that have the same elements in the same order.
 
-    texts: the numbers of the elements that hold a text, and what it must be. attributes: the numbers of those
-    with attributes, and the names of these, whose texts stand behind those of the elements.
+    texts: the index and simple type of each element with text. attributes: the element index and name of each
+    attribute; the attributes' texts follow those of the elements.
     """
 
     make: Make
@@ -41,7 +41,7 @@ class Form:
     attributes: list[tuple[int, str]] = field(default_factory=list)
 
     def fields(self, elements: Sequence[etree._Element]) -> Fields:
-        """The fields of a message of this form. Raises UnsoundDocumentError."""
+        """Check a message's texts and return its fields. Raises UnsoundDocumentError."""
         texts: list[Any] = [element.text for element in elements]
         if len([text for text in texts if text]) != len(self.texts) - len(self.attributes):
             raise UnsoundDocumentError  # one is empty, or stands between elements
@@ -75,7 +75,7 @@ _forms: dict[tuple[object, ...], Form | None] = {}
 
 
 def sound_fields(top: etree._Element, message: str) -> Fields | None:
-    """The fields below `top`, a Document or AppHdr; None where reading with care has to tell."""
+    """Read the fields of a Document or AppHdr by the fast path; None if the full reader is needed."""
     elements = list(top.iter())
     if len(elements) > ELEMENTS_MAX or any([element.tail for element in elements[1:]]):  # noqa: C419 - it is quicker
         return None
@@ -95,7 +95,7 @@ _UNKNOWN = Form(lambda _: "")
 
 
 def _form_of(top: etree._Element, message: str) -> Form | None:
-    """The form of a message; None where its elements may not stand so."""
+    """Build the shape of a message; None if its structure is invalid."""
     finding = _Finding(f"{{{NAMESPACE}{message}}}", sum(1 for _ in top.iter()))
     try:
         make = finding.part(top, group_of(tree(known(message) or message)))
@@ -105,7 +105,7 @@ def _form_of(top: etree._Element, message: str) -> Form | None:
 
 
 class _Finding:
-    """Works out a form, element by element in their order."""
+    """A builder of a message's shape, which visits the elements in order."""
 
     def __init__(self, prefix: str, elements: int) -> None:
         self._prefix = prefix
@@ -115,7 +115,7 @@ class _Finding:
         self.attributes: list[tuple[int, str]] = []
 
     def part(self, element: etree._Element, group: ElementGroup) -> Make:
-        """What makes the fields of an element that holds others."""
+        """Return the function that builds the fields of an element with children."""
         next(self._numbers)
         found: dict[str, Make] = {}
         several: dict[str, list[Make]] = {}

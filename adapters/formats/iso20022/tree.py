@@ -1,8 +1,8 @@
-"""The tree of an ISO 20022 message: which elements stand where, how often, in which order.
+"""The element tree of each ISO 20022 message type: its elements, their order and their cardinality.
 
-Read from the tables in `iso20022_trees/` (one per message, made by scripts/iso20022_trees.py from the
-schemas of iso20022.org: names, cardinalities and facets only). A tree knows no namespace: the versions of
-a message that share their elements share one tree.
+Trees are loaded from the tables in `trees/` (one per message, made by scripts/iso20022_trees.py from the
+schemas of iso20022.org: names, cardinalities and facets only). A tree has no namespace, so versions of a
+message with the same elements share one tree.
 """
 
 import json
@@ -16,7 +16,7 @@ from adapters.formats.iso20022.facets import Facets, Text, text_of
 NAMESPACE = "urn:iso:std:iso:20022:tech:xsd:"
 
 NAME_LENGTH = len("setr.027")
-"""Of a message without its variant and version."""
+"""The length of a message type's name without its variant and version."""
 
 TREES = {
     # Older versions are read by the newest: it has their elements.
@@ -45,9 +45,9 @@ TREES = {
 
 
 def known(message: str) -> str | None:
-    """The message of `TREES` by which a message of any version is read: itself, or else the newest.
+    """Return the supported version by which a message type is read: itself, or else the newest.
 
-    None where no version of it is there.
+    Return None if `TREES` has no version of the message.
     """
     versions = (other for other in TREES if other[:NAME_LENGTH] == message[:NAME_LENGTH])
     return message if message in TREES else max(versions, default=None)
@@ -55,7 +55,7 @@ def known(message: str) -> str | None:
 
 @dataclass(frozen=True, slots=True)
 class Valued:
-    """A text with required attributes: an amount and its currency."""
+    """The type of an element with text and required attributes, such as an amount and its currency."""
 
     text: Text
     attributes: dict[str, Text]
@@ -63,16 +63,16 @@ class Valued:
 
 @dataclass(frozen=True, slots=True)
 class AnyElement:
-    """Exactly one element of somebody else's making: of `namespace`, or of any where it is "##any"."""
+    """An xs:any wildcard: exactly one foreign element of `namespace`, or of any if that is "##any"."""
 
     namespace: str
 
 
 @dataclass(slots=True, eq=False)
 class ElementGroup:
-    """Elements within an element: all in the order given, or one of them where `is_choice`.
+    """An XML Schema sequence of child elements, or a choice of one of them if `is_choice`.
 
-    required: the names that must be there; for a choice, all names where one of them must be there.
+    required: the mandatory names; for a mandatory choice, all the alternatives.
     """
 
     is_choice: bool
@@ -85,10 +85,10 @@ Node: TypeAlias = Text | Valued | AnyElement | ElementGroup
 
 @dataclass(frozen=True, slots=True)
 class GroupElement:
-    """An element of a group.
+    """The definition of one child element in an XML Schema sequence or choice.
 
-    order: its place from 0; most: None where there is no limit; is_repeatable: most is not 1, and its
-    fields are a list, also of one.
+    order: its position, from 0. least, most: minOccurs and maxOccurs, None for unbounded. is_repeatable:
+    `most` is not 1, so its fields are always a list.
     """
 
     name: str
@@ -117,9 +117,9 @@ class _Table(TypedDict):
 
 @cache
 def tree(message: str) -> GroupElement:
-    """The root element ("Document", "AppHdr", "Xchg") of `message`, with all that stands below.
+    """Load a message type's element tree, and return its root: "Document", "AppHdr" or "Xchg".
 
-    Raises KeyError where the message is none of `TREES`.
+    Raises KeyError if the message is not in `TREES`.
     """
     source = resources.files("adapters.formats.iso20022") / "trees" / f"{TREES[message]}.json"
     table = cast(_Table, json.loads(source.read_text(encoding="utf-8")))
@@ -138,7 +138,7 @@ def _as_reversal(table: _Table) -> _Table:
 
 
 def group_of(member: GroupElement) -> ElementGroup:
-    """What stands below an element that the tables know as a group; anything else is a bug."""
+    """Return the sequence or choice of an element's children. Asserts that it has one."""
     assert isinstance(member.node, ElementGroup), member.name
     return member.node
 

@@ -1,7 +1,7 @@
-"""Fields to XML elements, in the order of the tree whatever the order of the fields.
+"""Write fields as ISO 20022 XML elements, in the tree's order whatever the order of the fields.
 
-The shape of fields is that of `iso20022_read`. What a tree cannot hold is the caller's mistake and raises
-ValueError with its place.
+Fields have the shape that `read` describes. A field that the tree cannot hold is the caller's error, and
+raises ValueError with its path.
 """
 
 from lxml import etree
@@ -15,7 +15,7 @@ _FOREIGN = etree.XMLParser(resolve_entities=False, no_network=True, load_dtd=Fal
 
 
 def write(parent: etree._Element, fields: Fields, group: ElementGroup, where: str = "") -> None:
-    """Put `fields` below `parent`, in its namespace. where: the path so far, for errors."""
+    """Append `fields` to `parent` as elements in its namespace. where: the path so far, for errors."""
     namespace = etree.QName(parent).namespace
     prefix = f"{{{namespace}}}" if namespace else ""
     for member in _ordered(fields, group, where):

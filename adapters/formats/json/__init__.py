@@ -1,1 +1,1 @@
-"""JSON of a client's own."""
+"""The format of client-defined JSON documents."""

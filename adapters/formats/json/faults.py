@@ -1,4 +1,4 @@
-"""Why a text is no JSON, for people who have typed or cut it: what stands at the place, and what to write."""
+"""Explain JSON syntax errors to a person who typed or truncated the text."""
 
 from json import JSONDecodeError
 
@@ -19,7 +19,7 @@ _REMEDIES = {
 
 
 def why_invalid(error: JSONDecodeError) -> str:
-    """What is wrong, and what to do."""
+    """Explain a JSON syntax error in plain words, with advice on how to fix it."""
     rest = error.doc[error.pos :].lstrip()
     before = error.doc[: error.pos].rstrip()
     shown = f"'{shortened(rest.partition(chr(10))[0][:_SHOWN_CHARACTERS])}'"

@@ -28,13 +28,13 @@ _NAMES_MIN = 3  # of a message that stands alone: fewer are what stands around m
 
 
 class Json:
-    """The codec of one kind of document."""
+    """The codec of client-defined JSON documents of one layout."""
 
     def __init__(self, layout: JsonLayout) -> None:
         self._layout = layout
 
     def decode(self, raw: bytes) -> tuple[Decoded, ...]:
-        """The messages in their order; one without fields where nothing can be used."""
+        """Decode a file's messages in order; an unusable file gives one message without fields."""
         if len(raw) > BYTES_MAX:
             text = f"The file has {len(raw):,} bytes, and the limit is {BYTES_MAX:,}: split it."
             return (self._layout.refused(Rule.TOO_LARGE, text),)
@@ -57,11 +57,11 @@ class Json:
         return found or (self._layout.nothing_found(),)
 
     def encode(self, messages: Sequence[Decoded]) -> bytes:
-        """The document, in the characters that the client's layout names."""
+        """Encode messages as JSON in the character set of the layout."""
         return written(messages, self._layout).encode(self._layout.encoding)
 
     def _bare(self, text: str) -> tuple[Decoded, ...]:
-        """The messages of a file that has nothing around them, though its layout names a place for them."""
+        """Read messages that lack the enclosing structure that the layout expects."""
         if len(self._layout.places) > 1:  # nobody knows of which kind they are
             return ()
         [kind] = self._layout.places.values()
@@ -70,7 +70,7 @@ class Json:
         return found if is_message or text.lstrip().startswith("[") else ()
 
     def _messages(self, text: str, reader: JsonReader) -> Iterator[Decoded]:
-        """By lines where each is a document of its own."""
+        """Read a file's messages, line by line if each line is a document."""
         lines = text.split("\n")
         is_lines = len(lines) > 1 and all(map(_is_whole, lines[:-1]))
         for number, document in enumerate(lines if is_lines else [text], start=1):

@@ -1,4 +1,4 @@
-"""What a client's own JSON looks like, as its mapping states it under [layout]."""
+"""The layout of a client's own JSON documents, as its mapping states it under [layout]."""
 
 import re
 
@@ -9,10 +9,10 @@ _SPECIAL = re.compile(r"%(?=2F|5B|5D|40|2E|23)|[/\[\]]|^@|^\.\.?$|^#$")
 
 
 class JsonLayout(DocumentLayout):
-    """One kind of document.
+    """The layout of one kind of client-defined JSON document.
 
-    numbers, booleans: places whose texts go out as such, without quotation marks.
-    lines: each message goes out as a line of its own. What comes in may always be lines.
+    numbers, booleans: paths whose values are written as JSON numbers or booleans, without quotes. lines:
+    write each message on its own line. Incoming JSON Lines are always accepted.
     """
 
     numbers: frozenset[str] = frozenset()
@@ -21,16 +21,16 @@ class JsonLayout(DocumentLayout):
 
 
 def name_in_places(name: str) -> str:
-    """A name of JSON as places have it: what would mean something else there is %2F and the like."""
+    """Escape a JSON key for use in a mapping's field paths: "/" becomes %2F, and so on."""
     name = whole_characters(name)
     return _SPECIAL.sub(lambda found: f"%{ord(found[0][0]):02X}", name) if name else "%"
 
 
 def whole_characters(text: str) -> str:
-    """`text` without halves of characters, which JSON can say and nothing else can."""
+    """Remove lone surrogates from a text. JSON can express them, but no other format can."""
     return text if text.isascii() or text.isprintable() else text.encode("utf-8", "ignore").decode()
 
 
 def name_in_json(name: str) -> str:
-    """The reverse."""
+    """Convert an escaped name in a mapping's field path back to its JSON key."""
     return _WRITTEN.sub(lambda found: chr(int(found[1], 16)), name) if name != "%" else ""

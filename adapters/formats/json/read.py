@@ -1,7 +1,7 @@
-"""JSON text to messages, each with its line, without what comes between the bytes and their meaning.
+"""Parse JSON text into messages, each with its line number, without lossy conversions.
 
-A number is the text of its digits, never a float. null is nothing. What a name says twice nobody can rely on:
-within a message that refuses the message, around the messages the whole file.
+A number is kept as the text of its digits, never as a float. null counts as absent. A duplicate key is
+ambiguous: inside a message it rejects that message, and outside the messages the whole file.
 """
 
 import json
@@ -30,7 +30,7 @@ _EXPONENT_MAX = 30  # beyond it a number is no amount, and is left as it is
 
 
 class OddError(Exception):
-    """JSON whose meaning around the messages is not plain."""
+    """The JSON around the messages is ambiguous, for example because a key is repeated."""
 
     def __init__(self, problem: Problem) -> None:
         super().__init__(problem.text)
@@ -38,9 +38,9 @@ class OddError(Exception):
 
 
 class JsonReader:
-    """Reads documents whose messages stand at `places`, each with its name.
+    """A reader of JSON documents. places: the message type found at each path.
 
-    has_place: whether a document so far has named a place of messages, or the way to one.
+    has_place: whether any document so far had a key on the path to messages.
     """
 
     def __init__(self, places: Mapping[Place, str]) -> None:
@@ -52,9 +52,9 @@ class JsonReader:
         )
 
     def read(self, text: str, line: int = 1) -> list[Decoded]:
-        """The messages of all documents in `text`, which begins in that line of its file.
+        """Read the messages of all JSON documents in `text`, which starts at `line` of its file.
 
-        Raises JSONDecodeError, OddError.
+        Raises JSONDecodeError or OddError.
         """
         self._text, self._line, self._counted = text, line, 0
         self._odd: list[Problem] = []
@@ -96,7 +96,7 @@ class JsonReader:
             at = self._next(at + 1)
 
     def _named(self, at: int, places: Mapping[Place, str], own: Fields, names: set[str]) -> int:
-        """A name with what it says, around the messages or on the way to them."""
+        """Read one key and its value outside the messages, and return where they end."""
         if not self._text.startswith('"', at):
             self._fail("Expecting property name enclosed in double quotes", at)
         name, at = self._value(at)
@@ -137,7 +137,7 @@ class JsonReader:
         return end
 
     def _value(self, at: int) -> tuple[Any, int]:
-        """What begins at `at`, and where it ends."""
+        """Parse the value that starts at `at`, and return it with its end offset."""
         return self._decoder.raw_decode(self._text, at)
 
     def _fields(self, pairs: list[tuple[str, Any]]) -> Fields:
@@ -154,7 +154,7 @@ class JsonReader:
         return self._names[name]
 
     def _told(self, name: str, value: Any) -> Any:
-        """A value as mappings know it."""
+        """Convert a JSON value to the form that mappings use."""
         if isinstance(value, str):
             text = whole_characters(value)
             if len(text) != len(value):

@@ -1,4 +1,4 @@
-"""JSON of a client's own in its file: what it looks like stands with each mapping, under [layout]."""
+"""Client settings of the JSON format. Each mapping describes its documents under [layout]."""
 
 from collections.abc import Mapping
 from typing import Any, Literal
@@ -11,11 +11,11 @@ from adapters.formats.json.layout import JsonLayout
 
 
 class JsonSettings(FormatSettings):
-    """Objects with names of the client's own."""
+    """The settings of a client that uses its own JSON documents."""
 
     kind: Literal["json"] = "json"  # pyright: ignore[reportIncompatibleVariableOverride] - frozen
 
     @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
-        """One for each kind of document."""
+        """Build the codec for one document layout."""
         return Json(JsonLayout.model_validate({"name": message, **layout}))

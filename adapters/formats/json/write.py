@@ -1,4 +1,4 @@
-"""Messages to JSON text. Numbers go out with the very digits that the mapping gives."""
+"""Write messages as JSON text. Numbers keep exactly the digits that the mapping gives."""
 
 import json
 import re
@@ -13,7 +13,7 @@ _NUMBER = re.compile(r"-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?")
 
 
 def written(messages: Sequence[Decoded], layout: JsonLayout) -> str:
-    """One document with all messages, or one on each line."""
+    """Format messages as one JSON document, or as one document per line if the layout says so."""
     writer = _JsonWriter(layout)
     if layout.lines:
         return "".join(f"{writer.document([message], '')}\n" for message in messages)
@@ -74,7 +74,7 @@ class _JsonWriter:
         return self._text(value)
 
     def _text(self, text: str) -> str:
-        """In quotation marks. What the character set lacks is written by its number."""
+        """Quote a string, using escapes if the layout's character set cannot encode it."""
         try:
             text.encode(self._layout.encoding)
         except UnicodeEncodeError:

@@ -1,8 +1,8 @@
-"""A status message that is longer than a network takes, as several that it takes.
+"""Split an MT509 status message that exceeds the network's length limit into several.
 
-The standard gives an MT509 no pages, but one may follow another. Each is whole by itself: it says the same of
-the same message, with its share of the reasons. The last reason names the MT509 in which they go on, and that
-one names it as the message sent before (:20C::PREV).
+The standard gives an MT509 no pages, but one may follow another. Each is complete: it gives the same status
+for the same message, with some of the reasons. Its last reason names the next MT509, which refers back to it
+as the previous message (:20C::PREV).
 """
 
 from collections.abc import Iterator, Sequence
@@ -20,7 +20,7 @@ Reasons = Sequence[dict[str, Any]]
 
 
 def write_messages(message: str, fields: Fields) -> Iterator[str]:
-    """One message with its blocks, or as many as it takes. Raises ValueError for what they cannot say."""
+    """Format an MT message, split into several if it is a long MT509. Raises ValueError if it can't."""
     room = CHARACTERS_MAX - ADDED_MAX
     whole = write_message(message, fields)
     if len(whole) <= room:
@@ -36,7 +36,7 @@ def write_messages(message: str, fields: Fields) -> Iterator[str]:
 
 
 def _reasons(fields: Fields) -> Reasons:
-    """Those of the one status that an answer has."""
+    """Return the reasons of an answer's only status."""
     found = _status(fields).get("REAS", ())
     return (found,) if isinstance(found, dict) else found
 
@@ -64,6 +64,6 @@ def _parts(fields: Fields, reasons: Reasons, count: int) -> Iterator[Fields]:
 
 
 def _pointing(reason: dict[str, Any], name: str) -> dict[str, Any]:
-    """A reason that says where the others stand. reason: one beside it, for the same status."""
+    """Build a reason that names the next MT509. reason: another reason for the same status."""
     [code] = (each for each in reason if each.startswith("24"))
     return {code: {**reason[code], "code": "NARR"}, "70REAS": {"text": f"goes on in MT509 {name}"}}

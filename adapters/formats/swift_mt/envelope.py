@@ -1,11 +1,11 @@
-"""The blocks around a message: where each message of a file is, who sent it, to whom, and of which type.
+"""Split a file into SWIFT MT messages and their blocks, and parse each one's sender, receiver and type.
 
     {1:F01BRKAJPJTAXXX0000000000}{2:I515ASMGJPJTXXXXN}{3:{108:M1}}{4:
     ...
     -}{5:{CHK:123456789ABC}}
 
-Messages may stand one after the other, with or without "$" between them, and each behind what the network
-said of it: {451:0} acknowledges it, {451:1} refuses it. What stands outside of blocks says nothing.
+Messages may follow one another with or without "$" between them. Each may be preceded by the network's
+response: {451:0} is an ACK, {451:1} a NAK. Text outside blocks is ignored.
 """
 
 import re
@@ -36,11 +36,11 @@ HEAD_OFFICE = "XXX"
 
 @dataclass(slots=True)
 class MessageBlocks:
-    """The blocks of one message, by their numbers. line: where it starts, from 1.
+    """The raw blocks of one SWIFT MT message, by block number.
 
-    is_whole: the end of its text was there.
-    refused_for: the network's code where it did not take the message, empty where it gave none; None where it
-    took the message, or said nothing. has_receipt: the network has answered it, either way.
+    line: where it starts, from 1. is_whole: its text block was terminated. refused_for: the network's NAK
+    code, empty for a NAK without one; None after an ACK or without a response. has_receipt: the network sent
+    an ACK or a NAK for it.
     """
 
     line: int
@@ -51,13 +51,13 @@ class MessageBlocks:
 
     @property
     def is_acknowledgement(self) -> bool:
-        """Whether the network says this of a message, rather than anybody in one."""
+        """Whether this is the network's ACK or NAK, and not a business message."""
         application = _APPLICATION.fullmatch(self.blocks.get("1", ""))
         return application is not None and application[1] in _ACKNOWLEDGEMENTS
 
 
 def messages_in(text: str) -> Iterator[MessageBlocks]:
-    """The messages of a file, each with what the network said of it in front."""
+    """Split a file into MT messages, attaching to each any network ACK or NAK that precedes it."""
     receipt: MessageBlocks | None = None
     for found in _all_in(text):
         if found.is_acknowledgement:
@@ -113,7 +113,7 @@ def _content(text: str, start: int, number: str) -> tuple[str, int, bool]:
 
 
 def header_of(found: MessageBlocks) -> Fields:
-    """Who sent the message, to whom, its type and the reference in its header, as far as they are there."""
+    """Parse a message's sender, receiver, type and header reference, omitting those that are absent."""
     first, second = found.blocks.get("1", "").strip(), found.blocks.get("2", "").strip()
     application, message = _APPLICATION.fullmatch(first), _TYPE.match(second)
     own = _bic(*application.groups()[1:]) if application else ""

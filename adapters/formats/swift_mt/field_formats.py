@@ -88,11 +88,11 @@ _NAME = re.compile(r" ?[a-z_]+:")
 
 @dataclass(frozen=True, slots=True)
 class Component:
-    """A part of a field's value.
+    """One component of a SWIFT MT field's format, such as the currency or amount of 19A.
 
-    outer, inner: the dividers in front of it, outside and inside the brackets of what may be left out.
-    length: at most, or exactly where `is_exact`, of each line. lines: at most; 0 for a single one.
-    kind: the letter of the notation.
+    outer, inner: the separators before it, outside and inside the brackets of an optional component. length:
+    the maximum length of each line, or the exact one if `is_exact`. lines: the maximum number of lines; 0 for
+    a single line. kind: its letter in the standard's notation.
     """
 
     name: str
@@ -105,7 +105,7 @@ class Component:
     kind: str
 
     def pattern(self) -> str:
-        """What the standard allows."""
+        """Return the regular expression for the values that the standard allows."""
         if self.kind in _SPECIAL:
             return _SPECIAL[self.kind]
         signs = f"[{_SIGNS[self.kind]}]"
@@ -113,7 +113,7 @@ class Component:
         return f"{line}(?:\n{line}){{0,{self.lines - 1}}}" if self.lines else line
 
     def loose_pattern(self) -> str:
-        """What can be told apart from the components beside it."""
+        """Return a lenient regular expression that only separates this component from the others."""
         if self.name in _LOOSE_NAMES:
             return _LOOSE_NAMES[self.name]
         if self.kind == "a":
@@ -125,7 +125,7 @@ class Component:
 
 @dataclass(frozen=True, slots=True)
 class FieldFormat:
-    """A format as it is used. notation: that of the standard. names: of the components, in order."""
+    """A compiled SWIFT MT field format, with its standard notation and strict and lenient patterns."""
 
     notation: str
     components: tuple[Component, ...]
@@ -136,7 +136,7 @@ class FieldFormat:
 
 @cache
 def field_format(tag: str) -> FieldFormat | None:
-    """The format of fields with this number and option: "19A"; None where there is none."""
+    """Return the compiled format for a field tag such as "19A"; None if the tag is unknown."""
     text = FORMATS.get(tag)
     if text is None:
         return None

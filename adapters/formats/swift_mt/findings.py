@@ -1,4 +1,4 @@
-"""What is found wrong with one SWIFT MT message, at most as much as a client is told."""
+"""Collect the faults of one SWIFT MT message, up to the number that is reported to a client."""
 
 import re
 from dataclasses import dataclass, field
@@ -12,10 +12,10 @@ _TEXT_CHARACTERS_MAX = 512
 
 
 class ComponentFault(NamedTuple):
-    """One thing wrong with one component of a field.
+    """A fault in one component of a SWIFT MT field.
 
-    component: its name; empty for the field as a whole. text: what to do, with the standard's error code.
-    doubtful: nobody can tell what it means, or rely on it.
+    component: its name; empty for the whole field. text: advice, with the standard's error code. doubtful:
+    the value is ambiguous or unreliable.
     """
 
     component: str
@@ -27,9 +27,9 @@ class ComponentFault(NamedTuple):
 
 @dataclass(slots=True)
 class MtFindings:
-    """What is found, by what follows from it: see `adapters.format.Decoded`.
+    """An MT message's problems (fatal), doubts (fatal if mapped) and objections (not fatal).
 
-    line: where the message starts in its file, from 1.
+    line: where the message starts in its file, from 1. See `adapters.format.Decoded`.
     """
 
     line: int | None = None
@@ -38,21 +38,21 @@ class MtFindings:
     objections: list[Problem] = field(default_factory=list)
 
     def add(self, place: str, finding: ComponentFault) -> None:
-        """Note what was found in the field at `place`."""
+        """Record a component's fault in the field at `place`, as a doubt or an objection."""
         place = f"{place}/{finding.component}" if finding.component else place
         note = self.doubt if finding.doubtful else self.object
         note(place, finding.value, finding.rule, finding.text)
 
     def refuse(self, place: str, value: str, rule: Rule, text: str) -> None:
-        """Nobody can tell what the message says."""
+        """Record a problem that makes the message unintelligible, and so rejects it."""
         self._add(self.problems, place, value, rule, text)
 
     def doubt(self, place: str, value: str, rule: Rule, text: str) -> None:
-        """The field can mean two things, or none."""
+        """Record an ambiguous or invalid field, which rejects the message if its mapping reads it."""
         self._add(self.doubts, place, value, rule, text)
 
     def object(self, place: str, value: str, rule: Rule, text: str) -> None:
-        """The standard has it otherwise, and yet it is plain what is meant."""
+        """Record a deviation from the standard that leaves the meaning clear."""
         self._add(self.objections, place, value, rule, text)
 
     def _add(self, found: list[Problem], place: str, value: str, rule: Rule, text: str) -> None:
@@ -63,6 +63,6 @@ class MtFindings:
 
 
 def printable(value: str) -> str:
-    """`value` with line ends as spaces, and what is no text spelled by its number."""
+    """Replace line feeds with spaces, escape unprintable characters, and cut off a very long text."""
     start = value[: _TEXT_CHARACTERS_MAX + 1].replace("\n", " ")
     return _UNPRINTABLE.sub(lambda found: f"\\x{ord(found[0]) & 0xFF:02x}", start)

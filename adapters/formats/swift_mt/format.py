@@ -29,13 +29,13 @@ _OWN_REFERENCE = re.compile(r":20C::SEME//([!-~]{1,35})")
 
 
 class SwiftMt:
-    """The codec of all messages. bytes_max: the largest file that is read at all."""
+    """The codec of all supported SWIFT MT messages. bytes_max: the size limit of a file."""
 
     def __init__(self, bytes_max: int = BYTES_MAX) -> None:
         self._bytes_max = bytes_max
 
     def decode(self, raw: bytes) -> tuple[Decoded, ...]:
-        """The messages in `raw` with all that is wrong with each; at least one, with problems."""
+        """Decode each message in a file, with all its problems. Always returns at least one."""
         if len(raw) > self._bytes_max:
             return (_refused(Rule.TOO_LARGE, f"more than {self._bytes_max} bytes: split the file"),)
         text = _text(raw)
@@ -50,9 +50,9 @@ class SwiftMt:
         return (_refused(Rule.STRUCTURE, "no message: send each with its blocks 1, 2 and 4"),)
 
     def encode(self, messages: Sequence[Decoded]) -> bytes:
-        """The bytes of `messages`, with "$" between them. One that is too long for a network becomes several.
+        """Encode messages with "$" between them, splitting an MT509 that is too long for the network.
 
-        Raises ValueError for what a message cannot say: numbers, dates, codes and references are never cut.
+        Raises ValueError for a value that does not fit: numbers, dates, codes and references are never cut.
         """
         written = (write_messages(one.message.removeprefix(PREFIX), one.fields) for one in messages)
         return DIVIDER.join(chain.from_iterable(written)).encode("ascii")
@@ -112,7 +112,7 @@ def _receipt(found: MessageBlocks) -> NetworkReceipt | None:
 
 
 def _objections(kind: str, fields: Fields, notes: MtFindings) -> tuple[Problem, ...]:
-    """What the standard objects to: in fields as they were read, then in the message as a whole."""
+    """List deviations from the standard: first in single fields, then in the whole message."""
     whole = MtFindings(notes.line)
     shortcomings(kind, fields, whole)
     return tuple([*notes.objections, *whole.objections][:PROBLEMS_PER_MESSAGE_MAX])

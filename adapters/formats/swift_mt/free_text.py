@@ -1,7 +1,7 @@
-"""People's text as SWIFT MT can hold it: character set X, in lines of 35 characters.
+"""Fit free text into SWIFT MT: character set X, in lines of 35 characters.
 
-Letters lose their accents, signs become the nearest one of the set, and a full stop stands for every other
-character. Who wants Japanese names in Latin letters gives them so: see the converters of mappings.
+Letters lose their accents, punctuation becomes the nearest in the set, and any other character becomes a full
+stop. To send Japanese names in Latin letters, use the converters of mappings.
 """
 
 import re
@@ -35,7 +35,7 @@ _STARTS_NO_LINE = (":", "-")
 
 
 def in_set_x(text: str) -> str:
-    """`text` without characters that the network refuses."""
+    """Convert a text to SWIFT character set X, replacing characters that the network rejects."""
     if not _FOREIGN.search(text):
         return text
     plain = unicodedata.normalize("NFKD", unicodedata.normalize("NFKC", text).translate(_NEAREST))
@@ -43,10 +43,10 @@ def in_set_x(text: str) -> str:
 
 
 def text_lines(text: str, lines_max: int, *, starts_line: bool = False, is_name: bool = False) -> list[str]:
-    """`text` in at most so many lines, broken between words; what is left over is cut with a mark.
+    """Wrap a text between words into at most `lines_max` lines of set X, ending any cut with "...".
 
-    starts_line: nothing stands before it on its first line. A line of the message has no colon or hyphen at
-    its start, so a space goes before it. is_name: no slash stands at the end of a line, and no two together.
+    starts_line: the text also begins a line of the message. No such line may start with a colon or hyphen, so
+    a space is put before these. is_name: no line ends with a slash, and no slashes are doubled.
     """
     plain = in_set_x(text)
     if is_name:

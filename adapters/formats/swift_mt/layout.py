@@ -1,4 +1,4 @@
-"""The tables of `messages`, made ready for reading and writing."""
+"""Compile the tables in `messages` into layouts for reading and writing SWIFT MT."""
 
 from dataclasses import dataclass, field
 from functools import cache
@@ -10,7 +10,7 @@ ANY = "?"
 
 @dataclass(frozen=True, slots=True)
 class FieldInSequence:
-    """Where a field stands in its sequence. options: the letters that it may have there."""
+    """A field's position and cardinality in an MT sequence. options: its allowed option letters."""
 
     order: int
     options: str
@@ -20,10 +20,9 @@ class FieldInSequence:
 
 @dataclass(slots=True, eq=False)
 class Sequence:
-    """What stands between a 16R and its 16S, or in the message as a whole.
+    """The layout of a SWIFT MT sequence, from a 16R to its 16S, or of a whole message.
 
-    places: by the field's name in the tree, "20SEME"; "20?" for other qualifiers.
-    one_of: names of which one must be there.
+    places: its fields by name, "20SEME", or "20?" for other qualifiers. one_of: sets that need one present.
     """
 
     name: str
@@ -35,13 +34,13 @@ class Sequence:
     sequences: dict[str, "Sequence"] = field(default_factory=dict)
 
     def place(self, name: str) -> FieldInSequence | None:
-        """Where the field `name` stands; None where it does not belong here."""
+        """Return the definition of the field `name` in this sequence; None if it is not allowed here."""
         return self.places.get(name) or self.places.get(name[:2] + ANY)
 
 
 @cache
 def layout(message: str) -> Sequence | None:
-    """The message "515" as one sequence that holds all others; None where it is not known."""
+    """Return the layout of a message type such as "515" as one top-level sequence; None if unknown."""
     table = MESSAGES.get(message)
     return _sequence(Sequence(message), table) if table is not None else None
 

@@ -1,7 +1,7 @@
-"""The network's rules about several fields together, with their codes (C1/E62 and so on of each message).
+"""SWIFT's network validated rules, which span fields, with their codes (C1/E62 and so on).
 
-A message that breaks one is still read where it is plain what it says. Two fields that say different things
-about one are a doubt: nobody can tell which of them holds.
+A message that breaks one is still read if its meaning is clear. Two fields that contradict each other are a
+doubt, because there is no telling which is right.
 """
 
 from collections.abc import Callable
@@ -20,13 +20,13 @@ _ONE_EACH = "SETDET/SETPRTY", "SETDET/CSHPRTY", "OTHRPRTY"
 
 
 def contradictions(message: str, fields: Fields, notes: MtFindings) -> None:
-    """Doubt what is said twice with two values."""
+    """Add to `notes` the network rule violations that make a message ambiguous or incomplete."""
     for rule in _CONTRADICTIONS.get(message, ()):
         rule(fields, notes)
 
 
 def shortcomings(message: str, fields: Fields, notes: MtFindings) -> None:
-    """Object to what is missing, and to what breaks a rule though it is plain what it says."""
+    """Add objections to `notes` for missing fields and for unambiguous network rule violations."""
     top = layout(message)
     if top is None:
         return
@@ -117,7 +117,7 @@ def _one_previous(fields: dict[str, Any], notes: MtFindings) -> None:
 
 
 def _status_and_reason(fields: dict[str, Any], notes: MtFindings) -> None:
-    """Reasons are given for the status beside them, so one that is a refusal's belongs to a refusal."""
+    """Check that each reason's qualifier matches the status that it belongs to."""
     for place, status in _entries(fields, "GENL/STAT"):
         told = next(((name, part) for name, part in status.items() if name.startswith("25")), None)
         if told is None or "issuer" in told[1]:
@@ -143,7 +143,7 @@ def _names_previous(fields: dict[str, Any], notes: MtFindings) -> None:
 
 
 def _on_one_page(fields: dict[str, Any], notes: MtFindings) -> None:
-    """A confirmation that goes on in another message says only half of what it says."""
+    """Reject a confirmation that is only one of several pages."""
     page = fields.get("GENL", {}).get("28", {})
     if page.get("code", "ONLY") != "ONLY" and not (
         page["code"] == "LAST" and page["number"].strip("0") == "1"

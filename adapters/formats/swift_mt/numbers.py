@@ -12,11 +12,11 @@ _PLAIN = re.compile(r"([0-9]*)\.?([0-9]*)")
 
 
 def read_number(text: str) -> tuple[str, str]:
-    """A number as the tree has it, "2845.5", and what the standard objects to in it, with its code.
+    """Parse an MT number into the form "2845.5"; also return any objection, with its error code.
 
-    What people plainly mean is taken: no comma in a whole number, a point in the place of the comma, a plus
-    sign. Raises ValueError where it can mean two things: "1.234" may be one thousand, and who writes
-    "106,886,68" has mistaken a comma somewhere.
+    Clear deviations are accepted: a whole number without a comma, a point for the comma, a plus sign. Raises
+    ValueError for a non-number or an ambiguous one: "1.234" may be over a thousand, and "106,886,68" has a
+    wrong comma somewhere.
     """
     if _WRITTEN.fullmatch(text):
         return text.replace(",", ".").removesuffix("."), ""
@@ -38,10 +38,10 @@ def read_number(text: str) -> tuple[str, str]:
 
 
 def write_number(text: str, characters_max: int, decimals_max: int | None = None) -> str:
-    """The number of a tree as SWIFT MT has it.
+    """Format a decimal number for SWIFT MT, with a comma. decimals_max: the currency's decimals.
 
-    decimals_max: of its currency. Zeros at the end go where there is no room for them, and nothing else.
-    Raises ValueError for what is no number or has too many digits: it is never cut.
+    Only trailing zeros are dropped to make it fit. Raises ValueError for a non-number or too many digits: a
+    number is never cut.
     """
     found = _PLAIN.fullmatch(text)
     if found is None or not text.strip("."):

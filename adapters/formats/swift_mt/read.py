@@ -1,7 +1,7 @@
-"""The text of a message, block 4, into the tree that mappings see.
+"""Parse the text block (block 4) of a SWIFT MT message into the tree that mappings read.
 
-Fields and sequences are put where the tables have them. Where a 16R or 16S is missing, the place of a field
-is plain all the same in most cases: it is in the next sequence around it that has such a field.
+Fields and sequences are placed as the tables define them. If a 16R or 16S is missing, a field's place is
+usually still clear: it is the nearest enclosing sequence that allows the field.
 """
 
 import re
@@ -56,7 +56,7 @@ class _Field(NamedTuple):
 
 
 def read_text(text: str, top: Sequence, notes: MtFindings) -> tuple[Fields, bool]:
-    """The fields of block 4, and whether all sequences were closed. text: with line feeds alone."""
+    """Parse block 4, which has LF line ends, into fields; also return whether all sequences closed."""
     tree: Fields = {}
     inner = _Open("", top, tree)
     open_sequences = [inner]

@@ -1,7 +1,7 @@
-"""The value of one field into its components, with all that is wrong with it.
+"""Parse the value of one SWIFT MT field into its components, with all its faults.
 
-What people plainly mean is taken, and the standard's objection is noted. What can mean two things, or
-nothing, stays in the tree as it was written, with a doubt.
+A deviation with a clear meaning is accepted, with an objection. An ambiguous or invalid value stays in the
+tree as written, with a doubt.
 """
 
 import re
@@ -30,7 +30,7 @@ _LOCAL_LINE = re.compile(r"/([A-Z]{2})/([^/\s]+)")
 
 
 def read_value(tag: str, text: str) -> Value:
-    """What stands behind the qualifier. tag: number and option, "19A". text: "//JPY5691,"."""
+    """Parse a field's value into components and faults. tag: such as "19A". text: "//JPY5691,"."""
     if "\n" in text:
         text = "\n".join(line.rstrip() for line in text.split("\n") if line.strip())
     if tag == "35B":
@@ -65,9 +65,9 @@ def _components(tag: str, form: FieldFormat, found: re.Match[str], *, is_strict:
 
 
 def _otherwise(tag: str, form: FieldFormat, text: str) -> Value:
-    """A value in the format of another option, as a date and time in 98A; else none that can be read.
+    """Parse a value in another option's format, such as a date and time in 98A, or else doubt it.
 
-    That stands in the last component that has to be there, so that one thing is told once.
+    An unreadable value goes into the last mandatory component, so that it is reported only once.
     """
     for letter in _LETTERS:
         other = field_format(tag[:2] + letter)

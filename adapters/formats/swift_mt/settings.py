@@ -1,4 +1,4 @@
-"""SWIFT MT in a client's file."""
+"""Client settings of the SWIFT MT format."""
 
 from collections.abc import Mapping
 from functools import cache
@@ -11,13 +11,13 @@ from adapters.formats.swift_mt.format import SwiftMt
 
 
 class SwiftMtSettings(FormatSettings):
-    """Messages of ISO 15022 with their headers.
+    """The settings of a client that uses SWIFT MT (ISO 15022) messages with their headers.
 
-    own_codes: what the standard has no code for, such as a match within tolerance, has one of issuer YAKUJO.
-    Else it is told by the nearest code of the standard.
-    whole_references: a reference with more than 16 characters stands whole beside its alias, as the deal
-    reference :20U::TRRF. Older interfaces do not know that field.
-    trade_identifiers: the unique trade identifier (UTI) of a fund's trade stands there too, in a LINK behind.
+    own_codes: use codes of issuer YAKUJO where the standard has none, as for a match within tolerance;
+    otherwise the nearest standard code is used. whole_references: also send a reference of more than 16
+    characters in full, beside its alias, as the deal reference :20U::TRRF; older interfaces do not know that
+    field. trade_identifiers: also send each allocation's unique trade identifier (UTI) in that field, in a
+    further LINK.
     """
 
     objects: ClassVar[bool] = True
@@ -38,11 +38,11 @@ class SwiftMtSettings(FormatSettings):
 
     @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
-        """One for all messages."""
+        """Return the one codec for all MT message types."""
         return _codec()
 
 
 @cache
 def _codec() -> SwiftMt:
-    """It keeps nothing of a message."""
+    """Return the shared codec, which is stateless."""
     return SwiftMt()

@@ -1,7 +1,7 @@
-"""The tree of a message into its text: fields in the order of the tables, exactly in their formats.
+"""Write a tree of fields as SWIFT MT text, in the tables' order and in exactly the standard's formats.
 
-Names, narratives and descriptions are people's text: see `free_text`. Nothing else is changed or cut. What
-does not fit raises ValueError with its place, and so does a message that lacks what the standard demands.
+Names, narratives and descriptions are free text: see `free_text`. Nothing else is changed or cut. A value
+that does not fit raises ValueError with its path, and so does a missing mandatory field.
 """
 
 import re
@@ -34,7 +34,7 @@ _MOMENT = re.compile(
 
 
 def write_message(message: str, fields: Fields) -> str:
-    """One message with its blocks. message: "515". Raises ValueError for what it cannot say."""
+    """Format one MT message of a type such as "515", with its blocks. Raises ValueError if invalid."""
     top = layout(message)
     if top is None:
         raise ValueError(f"MT{message}: there is no such message")
@@ -109,7 +109,7 @@ def _written(name: str, part: tuple[tuple[str, str], ...], place: FieldInSequenc
 
 
 def _option(name: str, given: dict[str, str], place: FieldInSequence, where: str) -> str:
-    """The first option that can say what is given, and nothing that is missing."""
+    """Choose the first option that holds all the given components and requires no others."""
     for letter in place.options:
         form = field_format(name[:2] + letter)
         if form is None:

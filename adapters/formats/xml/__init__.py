@@ -1,1 +1,1 @@
-"""XML of a client's own."""
+"""The format of client-defined XML documents."""

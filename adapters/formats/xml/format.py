@@ -21,13 +21,13 @@ from canonical.problems import Problem, Rule
 
 
 class Xml:
-    """The codec of one kind of document."""
+    """The codec of client-defined XML documents of one layout."""
 
     def __init__(self, layout: XmlLayout) -> None:
         self._layout = layout
 
     def decode(self, raw: bytes) -> tuple[Decoded, ...]:
-        """The messages in their order; one without fields where nothing can be used."""
+        """Decode a file's messages in order; an unusable file gives one message without fields."""
         root = self._parsed(raw)
         if isinstance(root, Problem):
             return (self._layout.refused(root.rule, root.text, root.line),)
@@ -41,7 +41,7 @@ class Xml:
         return found or (self._layout.nothing_found(),)
 
     def encode(self, messages: Sequence[Decoded]) -> bytes:
-        """The document, in the characters that the client's layout names."""
+        """Encode messages as one XML document in the character set of the layout."""
         root = written(messages, self._layout)
         etree.indent(root)
         declared = {"cp932": "Shift_JIS", "euc_jp": "EUC-JP"}.get(self._layout.encoding, "UTF-8")
@@ -49,7 +49,7 @@ class Xml:
         return text.encode(self._layout.encoding, "xmlcharrefreplace")
 
     def _parsed(self, raw: bytes) -> etree._Element | Problem:
-        """The root. What the file declares of its characters may be wrong: then the bytes tell."""
+        """Parse a file to its root. If the declared encoding is wrong, detect it from the bytes."""
         found = parsed(raw)
         if isinstance(found, Problem) and found.rule is Rule.UNDECODABLE:
             try:

@@ -1,4 +1,4 @@
-"""What a client's own XML looks like, as its mapping states it under [layout]."""
+"""The layout of a client's own XML documents, as its mapping states it under [layout]."""
 
 from functools import cached_property
 from typing import Self
@@ -10,13 +10,12 @@ from adapters.document_layout import DocumentLayout
 
 
 class XmlLayout(DocumentLayout):
-    """One kind of document.
+    """The layout of one kind of client-defined XML document.
 
-    messages: where the messages stand, from the root on: "Trades/Trade".
-    lists: names of elements that are a list even where there is one, as a fund that is no more than its code.
-    order: how elements go out that stand in one element, where a schema wants it so; others follow.
-    namespaces: by prefix. A name with its prefix means that namespace, and one without a prefix any other.
-    What goes out without a prefix is in the namespace of "".
+    messages: the path from the root to the messages: "Trades/Trade". lists: elements that are read as a list
+    even if there is only one, such as a fund given by its code alone. order: the order of outgoing sibling
+    elements, if a schema requires one; others follow. namespaces: by prefix. A prefixed name means that
+    namespace, and an unprefixed one any other. Unprefixed outgoing elements are in the namespace of "".
     """
 
     lists: frozenset[str] = frozenset()
@@ -34,15 +33,15 @@ class XmlLayout(DocumentLayout):
 
     @cached_property
     def prefixes(self) -> dict[str, str]:
-        """What stands before the names of a namespace in places."""
+        """The prefix, with its colon, that field paths use for each namespace."""
         return {namespace: f"{prefix}:" for prefix, namespace in self.namespaces.items() if prefix}
 
     def rank(self, name: str) -> int:
-        """The place of an element among others that go out."""
+        """Return an outgoing element's sort position by `order`; unlisted elements come last."""
         return self.order.index(name) if name in self.order else len(self.order)
 
     def qualified(self, name: str, *, is_attribute: bool = False) -> str:
-        """A name of places as XML has it. Raises ValueError where it is none."""
+        """Convert a name in a field path to Clark notation. Raises ValueError if it is invalid."""
         prefix, colon, local = name.rpartition(":")
         if colon and prefix not in self.namespaces:
             raise ValueError(f"{name}: namespaces has no prefix {prefix}")

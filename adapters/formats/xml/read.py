@@ -22,12 +22,12 @@ _NOTHING = f"{_INSTANCE}nil"
 
 
 class TooDeepError(Exception):
-    """Elements stand in one another deeper than any document needs."""
+    """XML elements are nested deeper than the limit."""
 
 
 @dataclass(frozen=True, slots=True)
 class XmlMessage:
-    """A message: its name, its element, its fields, and those that stand twice with two texts."""
+    """A message read from XML. doubts: the elements that are repeated but should occur once."""
 
     name: str
     element: etree._Element
@@ -36,7 +36,7 @@ class XmlMessage:
 
 
 class XmlReader:
-    """Reads documents of one layout."""
+    """A reader that finds the messages in XML documents of one layout."""
 
     def __init__(self, layout: XmlLayout) -> None:
         self._layout = layout
@@ -44,7 +44,7 @@ class XmlReader:
         self._doubts: list[Problem] = []
 
     def messages(self, root: etree._Element) -> Iterator[XmlMessage]:
-        """Every message in its order. Where the root is another element, they are looked for below it.
+        """Yield every message in order. If the root is not the expected one, look among its children.
 
         Raises TooDeepError.
         """

@@ -1,4 +1,4 @@
-"""XML of a client's own in its file: what it looks like stands with each mapping, under [layout]."""
+"""Client settings of the XML format. Each mapping describes its documents under [layout]."""
 
 from collections.abc import Mapping
 from typing import Any, Literal
@@ -11,11 +11,11 @@ from adapters.formats.xml.layout import XmlLayout
 
 
 class XmlSettings(FormatSettings):
-    """Elements and attributes with names of the client's own."""
+    """The settings of a client that uses its own XML documents."""
 
     kind: Literal["xml"] = "xml"  # pyright: ignore[reportIncompatibleVariableOverride] - frozen
 
     @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
-        """One for each kind of document."""
+        """Build the codec for one document layout."""
         return Xml(XmlLayout.model_validate({"name": message, **layout}))

@@ -1,4 +1,4 @@
-"""A first layout for a sample of a client's own XML."""
+"""Infer a draft layout from a sample of a client's own XML."""
 
 from dataclasses import replace
 
@@ -13,7 +13,7 @@ from canonical.problems import Problem
 
 
 def sketch(raw: bytes, _: Described) -> Sketch | None:
-    """What the sample looks like; None where it is no XML."""
+    """Infer a draft layout and its fields from a sample file; None if it is not XML."""
     root = parsed(raw) if b"<" in raw[:100] else None
     if root is None or isinstance(root, Problem):
         return None

@@ -1,4 +1,4 @@
-"""Fields to XML elements, in the order of the layout, and then as the mapping writes them."""
+"""Write fields as XML elements, in the layout's order and otherwise in the mapping's."""
 
 import re
 from collections.abc import Sequence
@@ -15,7 +15,7 @@ SEVERAL = "Messages"
 
 
 def written(messages: Sequence[Decoded], layout: XmlLayout) -> etree._Element:
-    """The root of a document with all messages."""
+    """Build an XML document with all the messages, and return its root element."""
     return _XmlWriter(layout).document(messages)
 
 

@@ -1,1 +1,1 @@
-"""Copies of what a client and another system have said to one another: nothing goes out."""
+"""The read-only link for copies of the messages between a client and another system."""

@@ -1,4 +1,4 @@
-"""The folders with copies of a client's messages, as its file gives them."""
+"""Settings of the read-only link that watches folders with copies of a client's messages."""
 
 from os.path import normpath
 from pathlib import Path
@@ -11,7 +11,7 @@ from adapters.link import LinkSettings
 
 
 class CopiesLinkSettings(LinkSettings):
-    """Folders that the node reads alone: it writes, moves and removes nothing in them.
+    """Settings of the read-only folders with copies of a client's traffic with another system.
 
     sent_folder: copies of what the client sends. answered_folder: copies of what the other system answers.
     FIX logs with both may stand in either.
@@ -30,12 +30,12 @@ class CopiesLinkSettings(LinkSettings):
     @property
     @override
     def description(self) -> str:
-        """Where the copies are."""
+        """A short description of the link, naming the folder of copies."""
         return f"copies in {normpath(self.sent_folder)}, no answers"
 
     @property
     @override
     def caution(self) -> str:
-        """Folders that are not there yet."""
+        """A warning if a folder of copies does not exist yet; else empty."""
         missing = [normpath(one) for one in (self.sent_folder, self.answered_folder) if not one.is_dir()]
         return f"there is no folder {' and no '.join(missing)}: put the copies there" if missing else ""

@@ -1,1 +1,1 @@
-"""FIX sessions; quickfix runs in a child process."""
+"""The FIX link: client sessions served by quickfix in a child process."""

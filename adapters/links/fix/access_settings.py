@@ -1,4 +1,4 @@
-"""Who may use a FIX session, as the client's file says: checked by the daemon's front, not by the engine."""
+"""Access control settings of a FIX session, enforced by the daemon's proxy, not by the engine."""
 
 import re
 from ipaddress import IPv6Address, ip_address, ip_network
@@ -37,7 +37,7 @@ Network = Annotated[str, AfterValidator(_network)]
 
 
 class FixTlsSettings(BaseModel):
-    """TLS 1.2 or later, with a certificate on both sides. All sessions at one port show the same one of ours.
+    """Mutual TLS (1.2 or later) for a FIX session. Sessions on one port share our certificate.
 
     certificate_file, key_file: ours, as PEM; the certificate with those between it and its authority, if any.
     client_sha256: the client's certificate by its SHA-256; several while one replaces another.
@@ -62,7 +62,7 @@ class FixTlsSettings(BaseModel):
 
 
 class FixAccessSettings(LinkSettings):
-    """Who may log on.
+    """Access control for a FIX session: allowed addresses, TLS, username and password.
 
     allowed_addresses: the networks that the client connects from, such as "192.0.2.0/28"; empty for any.
     protected_by_network: strangers cannot reach the port, as in a VPN. Only the operator can know that.
@@ -83,7 +83,7 @@ class FixAccessSettings(LinkSettings):
         return self
 
     def allows(self, address: str) -> bool:
-        """Whether the client may connect from there."""
+        """Return whether the client may connect from this IP address."""
         known = ip_address(address.partition("%")[0])
         if isinstance(known, IPv6Address) and known.ipv4_mapped is not None:
             known = known.ipv4_mapped
@@ -92,13 +92,13 @@ class FixAccessSettings(LinkSettings):
 
     @property
     def is_protected(self) -> bool:
-        """Whether whoever reaches the port needs more than the client's names."""
+        """Whether a logon needs more than the right CompIDs: a network, certificate or password."""
         networks = [ip_network(text) for text in self.allowed_addresses]
         is_limited = bool(networks) and all(each.prefixlen >= _WIDEST[each.version] for each in networks)
         return is_limited or self.protected_by_network or bool(self.tls or self.password_file)
 
     def access_faults(self) -> dict[str, str]:
-        """What keeps the client out, or will soon, or lets strangers in, by what it is about."""
+        """Return certificate, password and network problems, current or imminent, keyed by subject."""
         looks = {
             "certificate": self._certificate_fault,
             "password": self._password_fault,
@@ -109,7 +109,7 @@ class FixAccessSettings(LinkSettings):
     @property
     @override
     def caution(self) -> str:
-        """The same in one text."""
+        """All certificate, password and network problems as one warning; empty if none."""
         return "; ".join(self.access_faults().values())
 
     def _network_fault(self) -> str:

@@ -1,7 +1,7 @@
-"""Whether a client may use its session: address, certificate, username and password.
+"""Authenticates a FIX client by address, certificate, username and password.
 
-Nothing is answered to who may not: FIX has it so, because an answer would use up a sequence number, and
-strangers could use up a client's.
+A rejected peer gets no reply, as FIX prescribes: a reply would consume a sequence number, so strangers could
+use up a client's.
 """
 
 import hmac
@@ -30,7 +30,7 @@ from adapters.secret_files import passphrase_in
 
 
 def check_access(sessions: Iterable[FixSession]) -> None:
-    """Raise ValueError where sessions at one port would need two certificates of ours."""
+    """Raise ValueError if FIX sessions on the same port use different server certificates."""
     shown_at: dict[tuple[str, int], tuple[Path, Path] | None] = {}
     for session in sessions:
         if session.role == "acceptor":
@@ -44,9 +44,9 @@ def check_access(sessions: Iterable[FixSession]) -> None:
 
 
 async def secured(inner: PlainStream, tls: FixTlsSettings, host: str | None = None) -> TlsStream:
-    """TLS over a connection, to `host` where we have connected. Its certificate is not judged yet.
+    """Run the TLS handshake, as the client if `host` is given. The peer is not verified yet.
 
-    Raises RefusedLogonError, and YakujoError where our own certificate cannot be used.
+    Raises RefusedLogonError, or YakujoError if our own certificate cannot be used.
     """
     context = tls_context(certificates_in(tls.certificate_file), key_in(tls.key_file), accepts=host is None)
     stream = TlsStream(inner, context, host)
@@ -58,12 +58,12 @@ async def secured(inner: PlainStream, tls: FixTlsSettings, host: str | None = No
 
 
 def credentials(session: FixSession) -> tuple[str | None, bytes | None]:
-    """What stands in tags 553 and 554, if anything. Raises SecretFileError."""
+    """Return a session's username and password (tags 553, 554), if set. Raises SecretFileError."""
     return session.username, passphrase_in(session.password_file)
 
 
 def check_address(here: Sequence[FixSession], address: str) -> None:
-    """Raise RefusedLogonError where no session at a port lets this address in: nothing is read from it."""
+    """Raise RefusedLogonError if no session on a port allows this address, before anything is read."""
     if not any(session.allows(address) for session in here):
         client = here[0].client if len(here) == 1 else None
         raise RefusedLogonError(CodedText("logon_address", address=address), client)
@@ -72,7 +72,7 @@ def check_address(here: Sequence[FixSession], address: str) -> None:
 def check_client(
     session: FixSession, logon: Logon, address: str, certificates: Sequence[Certificate]
 ) -> None:
-    """Raise RefusedLogonError where this is not the client, or YakujoError where that cannot be found out."""
+    """Verify a logon's address, certificate and password. Raises RefusedLogonError or YakujoError."""
     check_address([session], address)
     if session.tls is not None:
         check_certificate(session.tls, certificates)
@@ -80,7 +80,7 @@ def check_client(
 
 
 def check_certificate(tls: FixTlsSettings, certificates: Sequence[Certificate]) -> None:
-    """Raise RefusedLogonError where the client's certificate, the first, is not one that its file names."""
+    """Raise RefusedLogonError unless the client's certificate, the first, is valid and trusted."""
     own = certificates[0]
     if not is_valid_now(own):
         first = own.not_valid_before_utc.date()
@@ -98,7 +98,7 @@ def check_certificate(tls: FixTlsSettings, certificates: Sequence[Certificate]) 
 
 
 def _check_password(session: FixSession, logon: Logon) -> None:
-    """All is compared, in a time that tells nothing."""
+    """Compare username and password in constant time."""
     username, password = credentials(session)
     if password is None:
         return

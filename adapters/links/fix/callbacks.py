@@ -1,7 +1,7 @@
-"""What the FIX engine's callbacks do, without quickfix: per session, between the engine and the daemon.
+"""The logic behind the FIX engine's callbacks, free of quickfix imports.
 
-Nothing is sent from here: quickfix holds its session's lock during a callback. Nothing that a message
-says is logged.
+Nothing is sent from here: quickfix holds its session's lock during a callback. Message content is never
+logged.
 """
 
 from collections.abc import Callable, Iterator
@@ -43,17 +43,17 @@ _EVENTS_WITHOUT_CONTENT = (
 
 
 class NextNumbers(NamedTuple):
-    """The next to send and the next to receive."""
+    """The next outgoing and incoming sequence numbers of a FIX session."""
 
     sending: int
     receiving: int
 
 
 class NumberRestarts:
-    """Whether a client's numbers restart at its logon, as its file says, or go on.
+    """Decides whether a session's sequence numbers reset at logon, as configured, or continue.
 
-    A logon does not show what its sender expects. A client that counts on ends the session and says what it
-    had expected: until it begins at 1 again, we count on as well. It gets in, and what it has kept arrives.
+    A logon does not show the number that its sender expects. A client that did not reset logs out and states
+    it. We then continue too, until it starts at 1 again, so that it can log on and send its queued messages.
     """
 
     def __init__(self, *, restarts: bool) -> None:
@@ -62,7 +62,7 @@ class NumberRestarts:
         self._before = NextNumbers(1, 1)
 
     def logs_on(self, logon: bytes, now: NextNumbers) -> NextNumbers | None:
-        """Before the engine judges a logon: the numbers to go on with, where they are not those of now."""
+        """Return the sequence numbers to set before the engine checks a logon; None to keep them."""
         expected, self.expected = self.expected, None
         receiving, self._before = self._before.receiving, now
         if self._is_agreed and value_in(logon, 34) == "1":
@@ -72,16 +72,16 @@ class NumberRestarts:
         return NextNumbers(expected, receiving)
 
     def logs_off(self, logout: str) -> None:
-        """A client ends the session: our number may be below the one that it expects."""
+        """Stop resetting if the client's Logout text says that our sequence number is too low."""
         told = TOO_LOW.search(logout)
         if told is not None and self.restarts:
             self.restarts, self.expected = False, int(told[1])
 
 
 class SessionBook:
-    """What the child knows of one session: what came, what is stored of it, what was sent.
+    """The engine process's state for one FIX session: messages received, stored and sent.
 
-    Made before quickfix opens its store, whose numbers it may correct.
+    It is created before quickfix opens its store, whose sequence numbers it may correct.
     """
 
     def __init__(self, settings: EngineSession, state_dir: Path) -> None:
@@ -106,23 +106,23 @@ class SessionBook:
         self.counting = NumberRestarts(restarts="logon" in settings.reset_on)
 
     def ended(self) -> None:
-        """The process ends because the daemon said so."""
+        """Sync the session's store and record a clean shutdown."""
         self._power_cut.ended_well()
 
     def epoch(self) -> str:
-        """The present number space."""
+        """Return the id of the current epoch, the period since the sequence numbers last reset."""
         return store_epoch(self.state_dir, self.settings.name)
 
     def heard(self) -> datetime:
-        """When something came from the client last."""
+        """Return when the last message from the client was recorded."""
         return self._stored.changed_at()
 
     def perhaps_lost(self) -> list[PossibleResend]:
-        """What the client may not have taken of what was sent."""
+        """List the sent messages that the client may not have received."""
         return perhaps_lost(self.state_dir, self.settings.name, self.taken.number(), self.heard())
 
     def left(self) -> None:
-        """The connection has ended."""
+        """Note the unconfirmed messages; queue them for resending if the client rejected our number."""
         self._unsure = self.perhaps_lost()
         if self.counting.expected is not None:
             self.resends.remove(self._repeated)
@@ -130,14 +130,14 @@ class SessionBook:
             self._unsure = []
 
     def came_back(self) -> None:
-        """The client is there again. If the numbers have restarted it cannot ask for what it lacks."""
+        """Queue unconfirmed messages from before a sequence reset, which the client cannot request."""
         lost = [one for one in self._unsure if not one.is_of(self.epoch())]
         if lost:
             self.resends.add(lost)
         self._unsure, self._repeated = [], lost
 
     def _not_taken(self, expected: int) -> Iterator[PossibleResend]:
-        """What a client lacks that has refused our number. expected: by it, so that it has all before."""
+        """Yield the messages missed by a client that rejected our number and expects `expected`."""
         had = {one.id for one in self._repeated if one.number < expected}
         for one in self._unsure:
             if self.sent.name_of(self.epoch(), one.number) not in had:
@@ -146,26 +146,26 @@ class SessionBook:
         yield from (one for one in self._repeated if one.id not in had | entered)
 
     def opened(self) -> datetime | None:
-        """When the session's present opening began; None while it is closed."""
+        """Return when the session's current opening hours began; None while it is closed."""
         hours = self.settings.hours
         return datetime.min.replace(tzinfo=UTC) if hours is None else hours.opened(datetime.now(UTC))
 
     def numbered_since(self) -> datetime:
-        """When the present number space began."""
+        """Return when the sequence numbers were last reset."""
         return datetime.fromtimestamp(int(self.epoch(), 16) / 1e9, UTC)
 
     def tested(self, name: str, number: int) -> None:
-        """A test request with this name goes out under this number."""
+        """Record the id and sequence number of an outgoing TestRequest."""
         self._tests[name] = number
 
     def answered(self, name: str) -> None:
-        """The client has answered it, and so has all that was sent before."""
+        """Record the Heartbeat for a TestRequest, which confirms all messages sent before it."""
         if (number := self._tests.pop(name, None)) is not None:
             self.taken.set(number)
         self.last_answer = name
 
     def in_turn(self, lot: int, send: Callable[[], tuple[FrameKind, str]]) -> tuple[FrameKind, str]:
-        """What becomes of a delivery. Nothing of a lot is sent after what was not: it would overtake that."""
+        """Call `send` and return its outcome, unless an earlier delivery of the same batch failed."""
         if self._given_up == lot:
             return FrameKind.AWAY, ""
         kind, reason = send()
@@ -174,29 +174,29 @@ class SessionBook:
         return kind, reason
 
     def note_sent(self, number: int, delivery: str) -> None:
-        """A delivery is about to enter quickfix's store under this number."""
+        """Record a delivery's sequence number just before quickfix stores the message."""
         self.sent.note(SentNumber(self.epoch(), number, delivery))
 
 
 class Bridge:
-    """From quickfix's callbacks to the daemon."""
+    """Forwards the events of quickfix's callbacks from the engine process to the daemon."""
 
     def __init__(self, wire: BlockingWire) -> None:
         self._wire = wire
         self.handover = Handover(wire.write)
 
     def logged_on(self, book: SessionBook) -> None:
-        """The client is there."""
+        """Notify the daemon that a client has logged on."""
         self._tell(book, connected=True)
 
     def logged_out(self, book: SessionBook) -> None:
-        """The client is away. Its numbers may restart now, so nothing may be under way."""
+        """Notify the daemon of a logout, once pending messages are stored: numbers may now reset."""
         self.handover.drain()
         book.left()
         self._tell(book, connected=False)
 
     def came(self, book: SessionBook, raw: bytes) -> None:
-        """Bytes of one message came; the engine has not yet judged them."""
+        """Buffer an incoming message's raw bytes before the engine validates them."""
         if message_type(raw) in _MAY_RESTART_NUMBERS:
             self.handover.drain()
         book.incoming.keep(raw)
@@ -204,24 +204,24 @@ class Bridge:
             self._wire.write(FrameKind.FLOODED, client=book.client)
 
     def accepted(self, book: SessionBook, number: int, parsed: Callable[[], str]) -> None:
-        """The engine accepts a business message, and counts it as received when this returns."""
+        """Pass an accepted business message to the daemon; on return the engine counts it as received."""
         raw = book.incoming.take(number) or opened(octets(parsed()))
         origin = f"{book.settings.name}/{book.epoch()}/{number}"
         self.handover.send(book.received, number, raw, client=book.client, origin=origin)
 
     def administered(self, book: SessionBook, number: int, expected: int) -> None:
-        """The engine deals with its own message. One that overtook others says nothing about those."""
+        """Advance the stored mark for an admin message, but not past a sequence gap."""
         self.handover.done_up_to(book.received, number if number == expected else expected - 1)
 
     def rejects(self, book: SessionBook, number: int | None, reject: str) -> None:
-        """The engine is about to reject a message: the daemon keeps both."""
+        """Have the daemon store a message and the engine's reject, before the reject is sent."""
         raw = book.incoming.refuse(number)
         if raw is not None:
             both = raw + octets(reject)
             self.handover.send_and_wait(FrameKind.REFUSED, both, client=book.client, split=len(raw))
 
     def noticed(self, book: SessionBook, event: str) -> None:
-        """The engine has something for a log."""
+        """Forward an engine event to the daemon's log, if it is of a kind without message content."""
         if event.startswith(_EVENTS_WITHOUT_CONTENT):
             self._wire.write(FrameKind.EVENT, event=event[:200], client=book.client)
 
@@ -231,14 +231,14 @@ class Bridge:
 
 
 def octets(text: str) -> bytes:
-    """The bytes that quickfix handed to Python as text."""
+    """Recover the original bytes of a string that quickfix passed to Python."""
     return text.encode("utf-8", "surrogateescape")
 
 
 def sendable(raw: bytes) -> str:
-    """A business message as quickfix takes it: UTF-8 without NUL, at which its store would cut it off.
+    """Decode a business message for quickfix: UTF-8 without NUL, which its store would truncate.
 
-    ValueError says why a message is none.
+    Raises ValueError for any other message.
     """
     if b"\0" in raw:
         raise ValueError("a NUL byte")

@@ -1,4 +1,4 @@
-"""Certificates of FIX sessions: ours from its files, and the client's as it is shown to us."""
+"""Helpers for loading and checking the X.509 certificates of FIX sessions."""
 
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
@@ -22,32 +22,32 @@ EXPIRES_DAYS_MIN = 30
 
 
 def key_in(path: Path) -> Any:
-    """The private key in a PEM file that nobody else can read. Raises CertificateError or SecretFileError."""
+    """Load a PEM private key that only its owner can read. Raises CertificateError or SecretFileError."""
     return key_of(path, passphrase_in(path) or b"")
 
 
 def fingerprint(certificate: Certificate) -> str:
-    """Its SHA-256 as hexadecimal digits."""
+    """Return a certificate's SHA-256 fingerprint in hexadecimal."""
     return certificate.fingerprint(SHA256()).hex()
 
 
 def last_day(certificate: Certificate) -> str:
-    """The day on which it ends, UTC."""
+    """Return a certificate's expiry date in UTC, as ISO text."""
     return certificate.not_valid_after_utc.date().isoformat()
 
 
 def ends_soon(certificate: Certificate) -> bool:
-    """Whether a person must see to the next one."""
+    """Return whether a certificate has expired or expires within 30 days."""
     return certificate.not_valid_after_utc < datetime.now(UTC) + timedelta(days=EXPIRES_DAYS_MIN)
 
 
 def is_valid_now(certificate: Certificate) -> bool:
-    """Whether it has begun and not ended."""
+    """Return whether the current time is within a certificate's validity period."""
     return certificate.not_valid_before_utc <= datetime.now(UTC) <= certificate.not_valid_after_utc
 
 
 def names_in(certificate: Certificate) -> list[str]:
-    """Whom it is for: its DNS names, or its common name where it has none."""
+    """Return a certificate's DNS names, or its common name if it has none."""
     try:
         names = certificate.extensions.get_extension_for_class(SubjectAlternativeName).value
         found = names.get_values_for_type(DNSName)
@@ -58,7 +58,7 @@ def names_in(certificate: Certificate) -> list[str]:
 
 
 def signed_by(authorities: Sequence[Certificate], shown: Sequence[Certificate]) -> bool:
-    """Whether one of the authorities has signed the first certificate, directly or through the others."""
+    """Return whether the certificate chain `shown`, leaf first, leads to one of the authorities."""
     store = crypto.X509Store()
     store.set_flags(crypto.X509StoreFlags.PARTIAL_CHAIN)
     for authority in authorities:

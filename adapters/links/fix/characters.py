@@ -1,7 +1,7 @@
-"""Encoded text in the character set that a client's system reads.
+"""Re-encodes the Encoded fields of outgoing FIX messages in the client's character set.
 
-quickfix sends UTF-8 alone, so its messages are written anew on their way to such a client. A character that
-the set lacks becomes a question mark.
+quickfix sends only UTF-8, so messages are rewritten on their way out. A character that the set lacks becomes
+a question mark.
 """
 
 from collections.abc import Callable, Set
@@ -18,7 +18,7 @@ _NAMED = f"\x01347={DEFAULT_CHARSET}\x01".encode()
 
 
 def for_client(session: FixSession) -> Callable[[bytes], bytes]:
-    """What makes of each business message the one that the session's client gets."""
+    """Build the function that re-encodes outgoing messages in a session's character set."""
     if session.charset == DEFAULT_CHARSET:
         return bytes
     codec = FixFormat(load(session.dictionaries[-1]), session.begin_string)

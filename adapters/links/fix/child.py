@@ -1,4 +1,4 @@
-"""One FIX engine as the daemon sees it: a child process for some sessions, replaced where it dies."""
+"""The daemon's handle on one FIX engine child process, which it restarts when it dies."""
 
 import asyncio
 import os
@@ -28,7 +28,7 @@ log = structlog.get_logger(__name__)
 
 @dataclass(slots=True)
 class Counts:
-    """What a session has done since the node's start, whichever engine had it."""
+    """A FIX session's logon state and message counts since the node's start, across engine restarts."""
 
     connected: bool = False
     received: int = 0
@@ -37,10 +37,10 @@ class Counts:
 
 
 class EngineChild:
-    """The engine of some sessions.
+    """Supervisor of one FIX engine child process, which serves some of the sessions.
 
-    sessions: by client. Where one is taken out, the next process begins without it.
-    counts: of these clients at least. held_off: the clients that an operator has logged off.
+    sessions: by client; a removed one is left out at the next restart. counts: covers at least these clients.
+    held_off: the clients that an operator has logged off.
     """
 
     def __init__(
@@ -67,7 +67,7 @@ class EngineChild:
         self._no_process.set()
 
     async def run(self, receive: Receive) -> None:
-        """Serve until cancelled, with a new process for each that ends. Raises what `receive` raises."""
+        """Run the engine until cancelled, restarting it when it exits. Raises what `receive` raises."""
         loop, pause = asyncio.get_running_loop(), 0.1
         while True:
             began = loop.time()
@@ -76,7 +76,7 @@ class EngineChild:
             await asyncio.sleep(pause)
 
     def sending(self, delivery: Delivery, lot: int) -> asyncio.Future[None]:
-        """What comes true when the engine has sent it. One that is under way already is not sent again."""
+        """Pass a delivery to the engine unless pending already; the future completes when it is sent."""
         if self._writer is None or not self._counts[delivery.client].connected:
             raise ClientAwayError(delivery.client)
         acknowledged = self._acknowledged.get(delivery.id)
@@ -88,15 +88,15 @@ class EngineChild:
         return acknowledged
 
     async def drained(self) -> None:
-        """Return when the engine has room for more."""
+        """Wait until the socket to the engine can take more data."""
         if self._writer is not None:
             with suppress(ConnectionError):
                 await self._writer.drain()
 
     async def order(self, client: str, word: str, number: int) -> str:
-        """Have the engine do something with a session; what became of it.
+        """Run a session command in the engine and return its result text.
 
-        Raises CommandFailedError where it cannot, or where the process ends meanwhile.
+        Raises CommandFailedError if the command fails or the process exits meanwhile.
         """
         if self._writer is None or self.pid is None:
             raise CommandFailedError("the FIX engine is being started: try again in a moment")
@@ -220,7 +220,7 @@ class EngineChild:
             _fail(acknowledged, ValueError(f"not a message that FIX can carry: {frame.header['reason']}"))
 
     def _gone(self) -> None:
-        """Nobody is reachable, and what was not acknowledged stays with its queue."""
+        """Mark all clients as disconnected and fail pending sends, which stay in their queues."""
         self._front.close_engine(self.sessions.values())
         self.pid = None
         for client in self.sessions:
@@ -257,7 +257,7 @@ async def _start(descriptor: int) -> asyncio.subprocess.Process:
 
 
 async def stop(child: asyncio.subprocess.Process, writer: asyncio.StreamWriter) -> None:
-    """End our child and wait for it, by force where it must be; also while this task is being cancelled."""
+    """Stop the engine process and wait for it, killing it if necessary, even during cancellation."""
     try:
         with suppress(ConnectionError, TimeoutError):
             writer.write(packed(FrameKind.STOP))

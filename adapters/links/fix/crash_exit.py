@@ -1,4 +1,4 @@
-"""How the FIX engine's process ends on what nobody foresaw: at once, saying where, never what was said."""
+"""Exits the FIX engine process on an unexpected error, reporting the location but no content."""
 
 import os
 from collections.abc import Callable
@@ -14,7 +14,7 @@ T = TypeVar("T")
 
 
 def guarded(function: Callable[P, T], code: int = EXIT_BUG) -> Callable[P, T]:
-    """`function`, ending the process where it raises: nothing may be raised into quickfix."""
+    """Wrap a function so that any exception exits the process: none may propagate into quickfix."""
 
     @wraps(function)
     def call(*args: P.args, **kwargs: P.kwargs) -> T:
@@ -30,6 +30,6 @@ def guarded(function: Callable[P, T], code: int = EXIT_BUG) -> Callable[P, T]:
 
 
 def end(reason: str, code: int) -> None:
-    """Say why, and end the process at once, whatever its threads do."""
+    """Write the reason to stderr and exit the engine process at once, whatever its threads do."""
     os.write(2, f"fix engine ends: {reason}\n".encode())
     os._exit(code)

@@ -48,7 +48,7 @@ LogsOn = Callable[[SessionBook, bytes], None]
 
 
 def main() -> None:
-    """Serve until the daemon says stop or is gone."""
+    """Run the FIX engine process until the daemon stops it or disappears."""
     wire = BlockingWire(socket.socket(fileno=int(sys.argv[1])))
     first = wire.read()
     if first is None:
@@ -60,7 +60,7 @@ def main() -> None:
 
 
 class EngineProcess:
-    """The process: quickfix's acceptor and initiator, the sender, and the frames from the daemon."""
+    """The FIX engine process: quickfix's acceptor and initiator, a sender thread and a frame loop."""
 
     def __init__(self, wire: BlockingWire, configuration: dict[str, Any]) -> None:
         self._wire = wire
@@ -87,7 +87,7 @@ class EngineProcess:
         self._running: list[Any] = []  # quickfix does not keep what it was made from
 
     def start(self) -> None:
-        """Bind, connect, and tell the daemon."""
+        """Start the acceptor, initiator and sender thread, and report readiness to the daemon."""
         with suppress(ValueError, OSError):  # macOS knows no such limit
             resource.setrlimit(resource.RLIMIT_AS, (ADDRESS_SPACE_BYTES_MAX, ADDRESS_SPACE_BYTES_MAX))
         port = free_port()
@@ -98,7 +98,7 @@ class EngineProcess:
         self._wire.write(FrameKind.READY, port=port, is_ours_alone=is_ours_alone)
 
     def serve(self) -> None:
-        """Do what the daemon says until it says stop or is gone."""
+        """Dispatch the daemon's frames until it sends STOP or disappears."""
         while (frame := self._wire.read()) is not None and frame.kind != FrameKind.STOP:
             if frame.kind == FrameKind.STORED:
                 self._bridge.handover.stored(int(frame.header["token"]))
@@ -193,7 +193,7 @@ class EngineProcess:
         return (FrameKind.SENT if self._entered(session, delivery, message) else FrameKind.AWAY), ""
 
     def _entered(self, session: "QuickfixSession", name: str, message: Any) -> bool:
-        """Whether the message is in the FIX session for good."""
+        """Send a message through quickfix; return whether the session accepted it."""
         self._application.sending.id = name
         entered = bool(fix.Session.sendToTarget(message, session.id))
         self._application.sending.id = None
@@ -202,7 +202,7 @@ class EngineProcess:
         return entered
 
     def _repeat(self, book: SessionBook) -> None:
-        """Before anything that is to be sent from here on."""
+        """Queue the session's pending resends ahead of any later delivery."""
         if (session := self._by_client.get(book.client)) is not None:
             self._to_send.put(partial(self._send_again, session))
 
@@ -222,7 +222,7 @@ class EngineProcess:
 
 
 class QuickfixSession:
-    """One session at quickfix. dictionaries: of the session's own messages and of those it carries."""
+    """Wrapper of one quickfix session. dictionaries: for its admin and business messages."""
 
     def __init__(self, book: SessionBook, dictionaries: list[Any]) -> None:
         words = book.settings
@@ -231,15 +231,15 @@ class QuickfixSession:
         self._dictionaries = dictionaries
 
     def live(self) -> Any:
-        """quickfix's own object, for the moment."""
+        """Return quickfix's own session object, which must not be kept."""
         return fix.Session.lookupSession(self.id)
 
     def is_connected(self) -> bool:
-        """Whether quickfix still holds a connection of its, logged on or not."""
+        """Return whether quickfix still holds a connection for the session, logged on or not."""
         return bool(fix.Session.isSessionRegistered(self.id))
 
     def parsed(self, raw: bytes, *, repeated: bool) -> Any:
-        """A business message as quickfix's own object. repeated: the client may have had it (PossResend)."""
+        """Parse a business message into a quickfix object. repeated: set PossResend (97=Y)."""
         unchecked = False  # length and checksum are the engine's to write
         message = fix.Message(sendable(raw), *self._dictionaries, unchecked)
         if repeated:
@@ -247,14 +247,14 @@ class QuickfixSession:
         return message
 
     def test(self, name: str) -> None:
-        """Send a test request with this name."""
+        """Send a TestRequest with this TestReqID."""
         request = fix.Message()
         request.getHeader().setField(35, "1")
         request.setField(112, name)
         fix.Session.sendToTarget(request, self.id)
 
     def reject(self, raw: bytes) -> None:
-        """Reject for the engine, and have it go on behind the message: it would ask for it again for ever."""
+        """Reject an unparsable message and skip its number: quickfix would request it for ever."""
         number, live = sequence_number(raw), self.live()
         if number is None or live.getExpectedTargetNum() != number or not live.isLoggedOn():
             return
@@ -282,11 +282,11 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
 
     @guarded
     def onCreate(self, arg0: Any) -> None:
-        """Nothing: the session is known."""
+        """Do nothing: the session is known already."""
 
     @guarded
     def onLogon(self, arg0: Any) -> None:
-        """The client is there."""
+        """Schedule pending resends and report the client's logon to the daemon."""
         book = self._books[arg0.toString()]
         fix.Session.lookupSession(arg0).setResetOnLogon(book.counting.restarts)
         book.came_back()
@@ -295,12 +295,12 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
 
     @guarded
     def onLogout(self, arg0: Any) -> None:
-        """The client is away."""
+        """Report the client's logout or disconnection to the daemon."""
         self._bridge.logged_out(self._books[arg0.toString()])
 
     @guarded
     def fromAdmin(self, arg0: Any, arg1: Any) -> None:
-        """A message that is the engine's own business came."""
+        """Handle an incoming admin message; a Heartbeat or Logout may confirm sent messages."""
         book, live = self._books[arg1.toString()], fix.Session.lookupSession(arg1)
         kind = arg0.getHeader().getField(35)
         if kind == "0" and arg0.isSetField(112):
@@ -315,7 +315,7 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
 
     @guarded
     def toAdmin(self, arg0: Any, arg1: Any) -> None:
-        """A message of the engine's goes out; 35=3 is a reject."""
+        """Record an outgoing Reject (35=3) or TestRequest (35=1)."""
         kind = arg0.getHeader().getField(35)
         if kind == "3":
             self._rejects(arg0, arg1)
@@ -324,7 +324,7 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
 
     @guarded
     def toApp(self, arg0: Any, arg1: Any) -> None:
-        """A business message goes out: a possible resend, a delivery, or 35=j, the engine's other reject."""
+        """Record an outgoing delivery or engine reject (35=j); ignore retransmissions (tag 43)."""
         header, delivery = arg0.getHeader(), getattr(self.sending, "id", None)
         if header.isSetField(43):
             return
@@ -335,7 +335,7 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
 
     @guarded
     def fromApp(self, arg0: Any, arg1: Any) -> None:
-        """A business message was accepted."""
+        """Pass an accepted business message to the daemon."""
         book, number = self._books[arg1.toString()], int(arg0.getHeader().getField(34))
         self._bridge.accepted(book, number, arg0.toString)
 
@@ -345,9 +345,9 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
 
 
 class EngineLog(fix.Log):  # type: ignore[misc]  # the base is untyped
-    """quickfix's log of one session: where the bytes are seen as they came. Nothing of them is written.
+    """A quickfix log that captures one session's raw incoming bytes, and writes none of them.
 
-    book: None for the log of no session in particular, which would get what strangers send.
+    book: None for the global log, which would get what strangers send.
     """
 
     def __init__(
@@ -361,26 +361,26 @@ class EngineLog(fix.Log):  # type: ignore[misc]  # the base is untyped
 
     @guarded
     def clear(self) -> None:
-        """Nothing is kept."""
+        """Do nothing: this log stores nothing."""
 
     @guarded
     def backup(self) -> None:
-        """Nothing is kept."""
+        """Do nothing: this log has no file to back up."""
 
     @guarded
     def onIncoming(self, arg0: str) -> None:
-        """Bytes came."""
+        """Capture an incoming message's raw bytes, and run the checks that precede a logon."""
         if self._book is not None:
             self._bridge.came(self._book, octets(arg0))
             self._logs_on(self._book, octets(arg0))
 
     @guarded
     def onOutgoing(self, arg0: str) -> None:
-        """Nothing: the daemon has what it sent."""
+        """Do nothing: the daemon already has the outgoing messages."""
 
     @guarded
     def onEvent(self, arg0: str) -> None:
-        """The engine says what it does."""
+        """Forward a quickfix event to the daemon, and handle messages that it could not parse."""
         if self._book is None:
             return
         if arg0.startswith("Invalid message"):
@@ -389,7 +389,7 @@ class EngineLog(fix.Log):  # type: ignore[misc]  # the base is untyped
 
 
 class EngineLogs(fix.LogFactory):  # type: ignore[misc]  # the base is untyped
-    """Makes the logs. Disowned, for quickfix crashes on a log that Python owns."""
+    """The factory of quickfix logs. It disowns them: quickfix crashes on a log that Python owns."""
 
     def __init__(
         self, books: dict[str, SessionBook], bridge: Bridge, unreadable: Unreadable, logs_on: LogsOn
@@ -402,7 +402,7 @@ class EngineLogs(fix.LogFactory):  # type: ignore[misc]  # the base is untyped
 
     @guarded
     def create(self, *args: Any) -> EngineLog:
-        """The log of one session, or of none in particular."""
+        """Create the log of one session, or the global log if no session is given."""
         book = self._books[args[0].toString()] if args else None
         log = EngineLog(book, self._bridge, self._unreadable, self._logs_on)
         log.__disown__()
@@ -410,7 +410,7 @@ class EngineLogs(fix.LogFactory):  # type: ignore[misc]  # the base is untyped
 
     @guarded
     def destroy(self, arg0: Any) -> None:
-        """Nothing: the process ends before."""
+        """Do nothing: the process exits before quickfix destroys a log."""
 
 
 def _in_thread(work: Callable[..., None], *arguments: Any) -> None:

@@ -1,7 +1,4 @@
-"""What the engine makes of a client's logon, and the client of the answer.
-
-One of them may end the session there: then a person must know why.
-"""
+"""Explains to operators why the FIX engine rejected a logon, or the client our response."""
 
 import asyncio
 import re
@@ -22,7 +19,7 @@ _TEXT_MAX = 160
 
 
 async def first_answer(stream: ByteStream) -> bytes:
-    """All that came up to the end of the first message; less where the other side hangs up before."""
+    """Read a stream until one FIX message is complete or the peer closes; return all bytes read."""
     came = b""
     async with asyncio.timeout(ANSWER_SECONDS_MAX):
         while not _WHOLE.search(came) and len(came) < _ANSWER_BYTES_MAX and (chunk := await stream.read()):
@@ -31,7 +28,7 @@ async def first_answer(stream: ByteStream) -> bytes:
 
 
 class LogonRefusal(NamedTuple):
-    """reason: for operators. answer: what the client hears of it."""
+    """The engine's rejection of a FIX logon: the reason for operators, and the bytes for the client."""
 
     reason: str
     answer: bytes
@@ -40,9 +37,9 @@ class LogonRefusal(NamedTuple):
 def refused_by_engine(
     answer: bytes, logon: Logon, latency_seconds_max: int, *, is_double: bool
 ) -> LogonRefusal | None:
-    """Why the engine, which minds sequence numbers, hours and clocks, does not let a client in.
+    """Explain why the engine rejected a logon (sequence number, hours, clock); None if it did not.
 
-    None where it does. is_double: the client has another connection.
+    is_double: the client has another connection.
     """
     kind, text = value_in(answer, 35), value_in(answer, 58)
     if kind == "A":
@@ -72,12 +69,12 @@ def refused_by_engine(
 
 
 def refused_by_counting(message: bytes, session: FixSession) -> str | None:
-    """Why a client ends the session that the engine has let it into: it has counted on, and we have not.
+    """Explain a client's Logout that calls our sequence number too low; None for other messages.
 
-    Our answer does not ask it to restart (141=Y) unless its logon does. That logon does not show what it
-    expects: after failed ones it is above 1, too, and a restart loses what the client has kept for us. And
-    QuickFIX takes an unasked 141=Y for a new logon: both engines would answer each other without end. What it
-    says now shows it, and the engine goes on with that number: see `Counting`.
+    Our Logon response sets 141=Y only if the client's Logon does. A Logon does not show the number expected:
+    it is also above 1 after failed attempts, and a reset would lose the client's queued messages. QuickFIX
+    also takes an unsolicited 141=Y for a new logon, so both engines would loop. The Logout does show the
+    number, and the engine continues with it: see `NumberRestarts`.
     """
     text = value_in(message, 58) if _LOGOUT in message[:HEAD_BYTES_MAX] else ""
     if "too low" not in text:

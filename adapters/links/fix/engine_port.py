@@ -1,4 +1,4 @@
-"""The port on which the engine takes connections from the front, and from nobody else.
+"""Restricts the FIX engine's port to connections from the daemon's proxy (the front).
 
 quickfix listens at every address of the host. It looks where a connection comes from only when it has dealt
 with the logon, which may restart the session's numbers. So the system is told to let no other machine
@@ -17,9 +17,9 @@ _OPEN_FILES = Path("/dev/fd")
 
 
 def free_port() -> int:
-    """A port for the engine to listen on, which cannot say which it was given.
+    """Find a free TCP port for the engine, since quickfix cannot report one chosen by the system.
 
-    Where another process takes it first, the engine ends and is started anew.
+    If another process takes the port first, the engine exits and is restarted.
     """
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
@@ -27,14 +27,14 @@ def free_port() -> int:
 
 
 def is_from_front(message: bytes, password: str) -> bool:
-    """Whether a message has the front's password, as logons have."""
+    """Return whether a message has the secret that the daemon's proxy adds to each logon."""
     return hmac.compare_digest(value_in(message, PASSWORD_TAG).encode(), password.encode())
 
 
 def keep_to_this_host(port: int) -> bool:
-    """Have what this process listens on take connections from this host alone; whether the system can do so.
+    """Bind this process's listening socket on `port` to loopback; return False if unsupported.
 
-    Linux can: from 5.7 on for every user, before that for root.
+    Linux supports this for every user from 5.7 on, and before that for root.
     """
     for file in _OPEN_FILES.iterdir():
         with suppress(OSError):  # it is no socket

@@ -1,6 +1,6 @@
-"""What the FIX engine's process is told of a client's session: plain values.
+"""The session settings that the FIX engine process receives, as plain values.
 
-That process checks no settings, so it starts without what checks them, in half the time.
+That process validates no settings, so it skips those imports and starts in half the time.
 """
 
 from collections.abc import Mapping
@@ -15,7 +15,7 @@ from adapters.links.fix.hours import Hours
 
 @dataclass(frozen=True, slots=True)
 class EngineSession:
-    """A session, as FixSession has it. hours: None where quickfix itself minds when it is open."""
+    """A FIX session's settings in the engine process. hours: None if quickfix keeps the schedule."""
 
     client: str
     name: str
@@ -36,7 +36,7 @@ class EngineSession:
 
 
 def session_of(words: Mapping[str, Any]) -> EngineSession:
-    """The session that the daemon describes: FixSession.engine_words, after its way as JSON."""
+    """Build a session's settings from the JSON object that the daemon sends to the engine."""
     hours = words["hours"]
     return EngineSession(
         **{

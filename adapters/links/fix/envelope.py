@@ -1,9 +1,9 @@
-"""What the FIX engine sees of a business message: the header, and one field that holds the whole message.
+"""Wraps each incoming business message in one field, so that quickfix validates only the header.
 
-quickfix judges bodies by its dictionary and cannot be told to leave that to the format: it rejects a
-client's own tags in a group, a count that is off, a field that stands twice. So the front encloses each
-business message, and the engine minds the session alone. The message travels inside of its envelope, so
-that nothing can part the two, however the engine queues, drops or asks again for them.
+quickfix judges bodies by its dictionary and cannot be told to leave that to the format: it rejects a client's
+own tags in a group, a count that is off, a field that stands twice. So the front encloses each business
+message, and the engine minds the session alone. The message travels inside of its envelope, so that nothing
+can part the two, however the engine queues, drops or asks again for them.
 
     8, 9, 35 and other fields of the header | 99999=the message, its separators written as other bytes | 10
 
@@ -27,9 +27,9 @@ _HELD = b"\x0199999="
 
 
 def enclosed(message: bytes, data: DataFields = OF_SESSIONS) -> bytes:
-    """A message from the client as the engine gets it. data: what the client's format cuts by its length.
+    """Wrap a client's business message in an envelope for the engine. data: its data field tags.
 
-    What is not enclosed, the engine alone reads: its own business, and what it never accepts.
+    Admin messages and garbled messages are not wrapped: only the engine reads them.
     """
     head = _HEAD.match(message)
     if head is not None and head[2] in ADMINISTRATIVE:
@@ -46,7 +46,7 @@ def enclosed(message: bytes, data: DataFields = OF_SESSIONS) -> bytes:
 
 
 def opened(raw: bytes) -> bytes:
-    """The message in an envelope, byte for byte; anything else as it is."""
+    """Return the original FIX message from an envelope, byte for byte; other input is unchanged."""
     _, held, rest = raw.partition(_HELD)
     if not held or message_type(raw) in ADMINISTRATIVE:
         return raw
@@ -54,7 +54,7 @@ def opened(raw: bytes) -> bytes:
 
 
 def is_whole(message: bytes) -> bool:
-    """Whether the engine can count a message: its length and checksum are right."""
+    """Return whether a FIX message's BodyLength and CheckSum are correct."""
     head = _HEAD.match(message)
     return head is not None and _is_whole(message, head)
 

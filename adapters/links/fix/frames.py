@@ -1,9 +1,9 @@
-"""Frames between the daemon and its FIX engine child: one socket, both ways, shared by both ends.
+"""The framing protocol on the socket between the daemon and its FIX engine process.
 
     frame  = length of the rest (4 bytes) · length of the header (4 bytes) · header (JSON) · body (bytes)
 
-The body is native FIX text and never interpreted here. A frame's kind is the header's "kind"; the lists
-below name what else stands in the header. Both ends are ours and start together, so there is no version.
+The body is native FIX text and never interpreted here. A frame's kind is the header's "kind"; the lists below
+name what else stands in the header. Both ends are ours and start together, so there is no version.
 """
 
 import asyncio
@@ -23,13 +23,13 @@ _LENGTH_BYTES = 4
 
 
 class FrameKind(StrEnum):
-    """What a frame says."""
+    """The type of a frame between the daemon and the FIX engine process."""
 
     # daemon to child
     CONFIGURE = "configure"  # sessions, state_dir, held_off, password: the first frame, once
     STORED = "stored"  # token: the bytes handed over under it are stored
     SEND = "send"  # id, client, lot: of which none is sent after one that was not; body: the message
-    ORDER = "order"  # token, client, word, number: something to do with a session: see Orders
+    ORDER = "order"  # token, client, word, number: something to do with a session: see SessionCommands
     STOP = "stop"  # log out politely and end
     # child to daemon
     READY = "ready"  # port: where the engine takes connections; is_ours_alone: others cannot reach it
@@ -46,29 +46,29 @@ class FrameKind(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class EngineFrame:
-    """One frame."""
+    """One frame between the daemon and the FIX engine process: a JSON header and a raw body."""
 
     header: dict[str, Any]
     body: bytes = b""
 
     @property
     def kind(self) -> str:
-        """What the frame says."""
+        """The frame's type, a value of FrameKind."""
         return str(self.header["kind"])
 
 
 class TornFrameError(Exception):
-    """The other end sent lengths that cannot be: it is broken, and the connection with it."""
+    """A frame between daemon and engine has impossible lengths; the connection is unusable."""
 
 
 def packed(kind: FrameKind, body: bytes = b"", **words: Any) -> bytes:
-    """A frame's bytes."""
+    """Encode a frame for the socket between daemon and engine. words: the header's fields."""
     header = json.dumps({"kind": kind, **words}, separators=(",", ":")).encode()
     return _PREFIX.pack(_LENGTH_BYTES + len(header) + len(body), len(header)) + header + body
 
 
 async def read_frame(reader: asyncio.StreamReader) -> EngineFrame | None:
-    """The next frame, None at the end of the stream."""
+    """Read the next frame from the engine process; None at the end of the stream."""
     try:
         rest, header_length = _lengths(await reader.readexactly(_PREFIX.size))
         payload = await reader.readexactly(rest - _LENGTH_BYTES)
@@ -78,7 +78,7 @@ async def read_frame(reader: asyncio.StreamReader) -> EngineFrame | None:
 
 
 class BlockingWire:
-    """The child's end: any thread writes, one thread reads."""
+    """The engine process's blocking socket to the daemon: any thread writes, one thread reads."""
 
     def __init__(self, connection: socket.socket) -> None:
         self._connection = connection
@@ -92,7 +92,7 @@ class BlockingWire:
             self._connection.sendall(frame)
 
     def read(self) -> EngineFrame | None:
-        """The next frame, None where the daemon is gone."""
+        """Read the next frame from the daemon; None if the daemon is gone."""
         prefix = self._reading.read(_PREFIX.size)
         if len(prefix) < _PREFIX.size:
             return None

@@ -1,4 +1,4 @@
-"""The door between clients and the FIX engine, both ways: who connects to us, and whom we connect to.
+"""The daemon's proxy (the front) between FIX clients and the engine, for acceptors and initiators.
 
 quickfix binds to every address of the host, stalls all sessions while one peer has not finished its first
 message, buffers whatever length a peer announces, and knows neither TLS nor passwords. So clients connect
@@ -65,7 +65,7 @@ _Place = tuple[str, int] | str  # where clients connect, or the name of a client
 
 @dataclass(eq=False, slots=True)
 class _Connection:
-    """One client's, while it lasts. session: whose it is, once that is known."""
+    """The state of one open connection. session: set once the client is identified."""
 
     task: asyncio.Task[None]
     plain: PlainStream
@@ -76,29 +76,29 @@ class _Connection:
 
 
 class EngineAddress:
-    """The engine of a session: its process, and where it takes connections."""
+    """The process id, port and readiness of the engine that serves a FIX session."""
 
     def __init__(self) -> None:
         self.port, self.pid = 0, 0
         self._is_open = asyncio.Event()
 
     def open(self, port: int, pid: int) -> None:
-        """It is there."""
+        """Record the engine's port and process id, and mark it as ready."""
         self.port, self.pid = port, pid
         self._is_open.set()
 
     def close(self) -> None:
-        """It is gone, and another will come."""
+        """Mark the engine as unavailable until its replacement starts."""
         self._is_open.clear()
 
     async def ready(self) -> None:
-        """Return when it is there."""
+        """Wait until the engine is ready. Raises TimeoutError after ten seconds."""
         async with asyncio.timeout(ENGINE_SECONDS_MAX):
             await self._is_open.wait()
 
 
 class FixFront:
-    """Stands between clients and engine while it is entered; joins them while the engine is open."""
+    """The TCP proxy that authenticates FIX clients and relays their messages to and from the engine."""
 
     def __init__(self, sessions: Iterable[FixSession], message_bytes_max: int) -> None:
         self._sessions = tuple(sessions)
@@ -128,11 +128,10 @@ class FixFront:
         await asyncio.gather(*(each.task for each in self._connections), return_exceptions=True)
 
     async def change(self, sessions: Iterable[FixSession]) -> None:
-        """Serve these sessions from here on, and no others.
+        """Switch to exactly these sessions, disconnecting only clients whose session changed or went.
 
-        Who is connected for a session that is gone or has changed is cut off; all others notice nothing.
-        Raises OSError where a new address cannot be had, ValueError where two sessions cannot live at one:
-        then nothing has changed.
+        Raises OSError if a new address cannot be bound, or ValueError if two sessions cannot share one;
+        nothing has changed then.
         """
         wanted = tuple(sessions)
         check_access(wanted)
@@ -152,7 +151,7 @@ class FixFront:
         self._hang_up(each for each in self._connections if each.session and each.session not in wanted)
 
     def for_engine(self, session: FixSession) -> FixSession:
-        """The session as the engine is told of it: it connects to this front, and knows no secrets."""
+        """Return a session's settings for the engine: no secrets, and initiators aimed at this proxy."""
         words: dict[str, object] = {"tls": None, "username": None, "password_file": None}
         if session.role == "initiator":
             host, port = self._servers[session.client].sockets[0].getsockname()
@@ -160,30 +159,30 @@ class FixFront:
         return session.model_copy(update=words)
 
     def open_to(self, port: int, pid: int, sessions: Iterable[FixSession]) -> None:
-        """The engine of these sessions, which is the process `pid`, listens on `port`."""
+        """Register the engine process `pid`, listening on `port`, as serving these sessions."""
         for session in sessions:
             self._engines[session].open(port, pid)
 
     def close_engine(self, sessions: Iterable[FixSession]) -> None:
-        """The engine of these sessions is gone: their clients are cut off, and wait for the next."""
+        """Mark the engine of these sessions as gone, and disconnect their clients."""
         closed = list(sessions)
         for session in closed:
             self._engines[session].close()
         self._hang_up(each for each in self._connections if each.session in closed)
 
     def cut(self, client: str, reason: str) -> None:
-        """End a client's connection. Its engine comes again, and goes on behind what is stored."""
+        """Disconnect a client and log why. On reconnecting, it resumes after the last stored message."""
         found = [each for each in self._connections if each.session and each.session.client == client]
         for connection in found:
             log.warning("fix_connection_cut", client=client, peer=connection.peer, reason=reason)
         self._hang_up(found)
 
     def refused_logons(self) -> list[RefusedLogon]:
-        """The last ones, the newest first."""
+        """Return the most recent rejected FIX logons, newest first."""
         return self._refused.last()
 
     def faults(self) -> dict[str, str]:
-        """What a person must see to before a client is kept out, by what it is about."""
+        """Return access problems, expiring certificates and lost messages, keyed by subject."""
         found = {
             f"{session.client}/{about}": f"client {session.client}: {text}"
             for session in self._sessions
@@ -288,7 +287,7 @@ class FixFront:
             engine.close()
 
     async def _way_to_engine(self, session: FixSession, connection: _Connection) -> PlainStream:
-        """For a client's new connection; a dead one of before would keep it out."""
+        """Connect to the engine for a client, first closing a dead earlier connection."""
         await self._engines[session].ready()
         if self.free is not None and self._is_double(connection):
             await self.free(session.client)
@@ -296,13 +295,13 @@ class FixFront:
         return PlainStream(*await asyncio.open_connection("127.0.0.1", port, limit=CHUNK))
 
     def _is_double(self, connection: _Connection) -> bool:
-        """Whether its client has another."""
+        """Return whether the connection's client has another connection."""
         return any(each.session == connection.session for each in self._connections - {connection})
 
     def _cutters(
         self, session: FixSession, connection: _Connection, logon_of_ours: Rewrite, first: bytes = b""
     ) -> tuple[MessageCutter, MessageCutter]:
-        """What passes to the engine, and to the client. first: the client's logon, if it has come."""
+        """Build the splitters towards the engine and the client. first: the client's Logon, if any."""
         data, requests, written = session.data_fields, ResendRequests(first), for_client(session)
 
         def heard(message: bytes) -> bytes:

@@ -1,7 +1,7 @@
-"""From the FIX engine's callbacks to the daemon: many messages under way at once, nothing forgotten.
+"""Passes received FIX messages from the engine to the daemon, many at a time and without loss.
 
-A message is under way from its callback until the daemon has stored it. So many and so many bytes may be
-under way at once; then the callback waits, which stalls the client's engine as a full queue should.
+A message is pending from its callback until the daemon has stored it. Pending messages and bytes are limited;
+at the limit the callback blocks, which applies back pressure to the client.
 """
 
 import threading
@@ -17,7 +17,7 @@ BYTES_UNDER_WAY_MAX = 8 * 1024 * 1024
 
 
 class Received:
-    """Which numbers of one session are received, which of them are under way, and the mark behind them."""
+    """Tracks a session's pending sequence numbers, and the mark up to which all are stored."""
 
     def __init__(self, set_mark: Callable[[int], None]) -> None:
         self._set_mark = set_mark
@@ -25,24 +25,24 @@ class Received:
         self._under_way: dict[int, None] = {}
 
     def began(self, number: int) -> None:
-        """The message with the expected number is under way."""
+        """Record that the message with this sequence number is waiting to be stored."""
         self._last = number
         self._under_way[number] = None
 
     def stored(self, number: int) -> None:
-        """It is stored."""
+        """Record that the message with this sequence number is stored, and advance the mark."""
         del self._under_way[number]
         self._set_mark(next(iter(self._under_way), self._last + 1) - 1)
 
     def done_up_to(self, number: int) -> None:
-        """The engine itself is done with all numbers up to this one, but for those under way."""
+        """Record that the engine has handled all sequence numbers up to this one, except pending ones."""
         self._last = number
         if not self._under_way:
             self._set_mark(number)
 
 
 class Handover:
-    """All that is under way from the engine to the daemon."""
+    """The bounded window of messages that the engine has passed to the daemon for storing."""
 
     def __init__(self, write: Callable[..., None]) -> None:
         self._write = write
@@ -52,7 +52,7 @@ class Handover:
         self._tokens = 0
 
     def send(self, received: Received, number: int, body: bytes, **words: Any) -> None:
-        """Return when the daemon will have `body`, unless one of us ends before it is stored."""
+        """Pass a message to the daemon without waiting for storage; block while the window is full."""
         with self._changed:
             self._wait(lambda: len(self._under_way) < UNDER_WAY_MAX and self._bytes < BYTES_UNDER_WAY_MAX)
             received.began(number)
@@ -68,7 +68,7 @@ class Handover:
             self._wait(lambda: token not in self._under_way)
 
     def stored(self, token: int) -> None:
-        """The daemon has stored what was sent under `token`."""
+        """Record that the daemon has stored the message sent under `token`."""
         with self._changed:
             size, received, number = self._under_way.pop(token)
             self._bytes -= size
@@ -77,17 +77,17 @@ class Handover:
             self._changed.notify_all()
 
     def drain(self) -> None:
-        """Return when nothing is under way."""
+        """Block until the daemon has stored all pending messages."""
         with self._changed:
             self._wait(lambda: not self._under_way)
 
     def drain_of(self, received: Received) -> None:
-        """Return when nothing of one session is under way."""
+        """Block until the daemon has stored all pending messages of one session."""
         with self._changed:
             self._wait(lambda: all(each is not received for _, each, _ in self._under_way.values()))
 
     def done_up_to(self, received: Received, number: int) -> None:
-        """The engine is done with a session's numbers up to this one."""
+        """Record that the engine has handled a session's sequence numbers up to this one."""
         with self._changed:
             received.done_up_to(number)
 

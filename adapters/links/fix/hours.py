@@ -1,4 +1,4 @@
-"""When a FIX session is open: by the client's clock, on its business days.
+"""The opening hours of a FIX session, in the client's time zone and on its business days.
 
 quickfix counts in UTC alone, where a session that opens at nine in London would move twice a year. So the
 engine has such a session always open, and is told when to log the client off and on.
@@ -16,9 +16,9 @@ WEEKDAYS: tuple[Weekday, ...] = get_args(Weekday)
 
 @dataclass(frozen=True, slots=True)
 class Hours:
-    """start, end: clock times in the zone; an end that is not later than the start is on the next day.
+    """The opening hours of a FIX session. days: the weekdays on which it opens, except on holidays.
 
-    days: on which it opens. holidays: on which it does not open all the same.
+    start, end: local times in `zone`; an end that is not after the start is on the next day.
     """
 
     start: time
@@ -28,7 +28,7 @@ class Hours:
     holidays: Container[date]
 
     def opened(self, now: datetime) -> datetime | None:
-        """When the present opening began; None while it is closed."""
+        """Return when the opening period that contains `now` began; None if the session is closed."""
         today = now.astimezone(self.zone).date()
         for day in (today, today - timedelta(days=1)):
             begin, end = self._opening(day)

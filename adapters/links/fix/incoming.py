@@ -1,8 +1,8 @@
-"""Bytes of one session between their arrival and the engine's decision about them.
+"""Buffers a session's raw messages between their arrival and the engine's decision on them.
 
 quickfix gives a callback a parsed message whose fields it has re-ordered. The bytes as they came are seen
-before, in its log; messages that came too early wait in quickfix while a gap is filled. So they are kept
-here by sequence number until the engine accepts or rejects that number.
+before, in its log; messages that came too early wait in quickfix while a gap is filled. So they are kept here
+by sequence number until the engine accepts or rejects that number.
 """
 
 import re
@@ -16,7 +16,7 @@ WAITING_BYTES_MAX = 64 * 1024 * 1024
 
 
 class Incoming:
-    """Messages of one session, by number. Used by quickfix's one thread for the session."""
+    """One session's raw incoming messages by sequence number, used only by its quickfix thread."""
 
     def __init__(self) -> None:
         self._waiting: dict[int, bytes] = {}
@@ -25,7 +25,7 @@ class Incoming:
         self._decided = 0
 
     def keep(self, came: bytes) -> None:
-        """A message came, in its envelope: the engine goes by what stands on that."""
+        """Unwrap an incoming business message and buffer it under its envelope's sequence number."""
         self._last = raw = opened(came)
         number = sequence_number(came)
         if number is not None and number > self._decided and message_type(came) not in ADMINISTRATIVE:
@@ -34,18 +34,18 @@ class Incoming:
             self._waiting_bytes += len(raw)
 
     def is_full(self) -> bool:
-        """Whether more waits than we hold for one client. The engine holds it, too."""
+        """Return whether the buffer exceeds its limit of messages or bytes; quickfix holds them too."""
         return len(self._waiting) > WAITING_MAX or self._waiting_bytes > WAITING_BYTES_MAX
 
     def take(self, number: int) -> bytes | None:
-        """The engine accepts the message with this number."""
+        """Remove and return the raw message that the engine has accepted under this number."""
         self._decided = number
         return self._pop(number)
 
     def refuse(self, number: int | None) -> bytes | None:
-        """The engine rejects the message with this number, or the last one where it has none.
+        """Remove and return the raw message that the engine rejects; the last one if it has no number.
 
-        None for an administrative message, which is nobody's business but the engine's.
+        Returns None for an admin message, which concerns only the engine.
         """
         if number is None:
             return self._last or None
@@ -53,16 +53,16 @@ class Incoming:
         return self._pop(number)
 
     def whole_but_unreadable(self) -> bytes | None:
-        """The last message, where it came through whole; else the line garbled it and FIX has it ignored.
+        """Return the last message if its checksum is right; None if FIX says to ignore it as garbled.
 
-        FIX has it ignored too where its length or its first fields are wrong. That holds for what is the
-        engine's own business: a business message would be asked for and come again so for ever.
+        An admin message with a wrong length or wrong first fields is ignored too. A business message is not:
+        it would be requested and resent for ever.
         """
         is_ignored = message_type(self._last) in ADMINISTRATIVE and framing_fault(self._last)
         return self._last if checksum_holds(self._last) and not is_ignored else None
 
     def clear(self) -> None:
-        """The connection began or ended: the engine has forgotten what waited."""
+        """Empty the buffer at logon or logout, when the engine drops its own queue."""
         self._waiting.clear()
         self._waiting_bytes = 0
         self._decided = 0
@@ -74,7 +74,7 @@ class Incoming:
 
 
 def framing_fault(message: bytes) -> str:
-    """What is wrong with the first fields of a message whose checksum holds; empty where nothing is."""
+    """Describe a wrong BodyLength or a wrong order of tags 8, 9 and 35; empty if both are right."""
     head = _FIRST_FIELDS.match(message)
     if head is None or head[2] is None:
         return "the first fields are BeginString (8), BodyLength (9) and MsgType (35), in this order"

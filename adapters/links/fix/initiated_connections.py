@@ -1,4 +1,4 @@
-"""The way to clients that wait for us: the engine connects to a door on this host, and we to the client."""
+"""Outgoing connections of initiator sessions: the engine connects to the proxy, and it to the client."""
 
 import asyncio
 
@@ -17,7 +17,7 @@ _TEXT_MAX = 160
 
 
 def is_connected(pid: int, port: int) -> bool:
-    """Whether the process has a connection from this port: no other program may use our certificate."""
+    """Return whether a process owns a connection from this port: only it may use our certificate."""
     try:
         connections = psutil.Process(pid).net_connections("tcp")
     except psutil.Error:
@@ -26,7 +26,7 @@ def is_connected(pid: int, port: int) -> bool:
 
 
 async def connected_to(session: FixSession) -> ByteStream:
-    """A connection to the client, which has shown the right certificate. Raises RefusedLogonError."""
+    """Connect to a client's FIX acceptor and verify its certificate, if any. Raises RefusedLogonError."""
     where = f"{session.host}:{session.port}"
     try:
         async with asyncio.timeout(CONNECT_SECONDS_MAX):
@@ -46,7 +46,7 @@ async def connected_to(session: FixSession) -> ByteStream:
 
 
 async def answer_of_client(client: ByteStream) -> bytes:
-    """What comes back for our logon."""
+    """Read the client's response to our Logon. Raises RefusedLogonError on a timeout."""
     try:
         return await first_answer(client)
     except TimeoutError as error:
@@ -54,7 +54,7 @@ async def answer_of_client(client: ByteStream) -> bytes:
 
 
 def refused_by_client(answer: bytes) -> str | None:
-    """Why the client does not let us in; None where it does."""
+    """Explain why the client rejected our Logon; None if it accepted it."""
     if value_in(answer, 35) == "A":
         return None
     if not answer:

@@ -43,7 +43,7 @@ log = structlog.get_logger(__name__)
 
 
 class FixLink:
-    """All FIX sessions of the daemon.
+    """The link that serves all FIX sessions of the daemon.
 
     sessions: one per client. state_dir: the engines' store, ours alone; made with mode 0700.
     on_engine_reject: called with client, message and the engine's reject (35=3 or j) before it goes out.
@@ -102,7 +102,7 @@ class FixLink:
                 self._children.clear()
 
     async def prepare(self, clients: Mapping[str, FixLinkSettings]) -> Sequence[str]:
-        """See Changeable: have the addresses that are new."""
+        """Validate new or changed sessions and bind their addresses; return the problems found."""
         async with self._changing:
             faults, here, wanted = [], list(self._sessions.values()), _sessions(clients)
             stay = [each for client, each in wanted.items() if self._sessions.get(client) == each]
@@ -122,13 +122,13 @@ class FixLink:
             return faults
 
     async def release(self, clients: Collection[str]) -> None:
-        """See Changeable: log them out. What they were not sent waits for their next logon."""
+        """Log these clients out. Their unsent messages wait for their next logon."""
         async with self._changing:
             await self._release(clients)
             self._sessions = {name: one for name, one in self._sessions.items() if name not in clients}
 
     async def change(self, clients: Mapping[str, FixLinkSettings]) -> None:
-        """See Changeable. A client whose session is gone or has changed is logged out first."""
+        """Switch to these clients' sessions, first logging out any that were changed or removed."""
         async with self._changing:
             before, wanted = self._sessions, _sessions(clients)
             fresh = {client: each for client, each in wanted.items() if before.get(client) != each}
@@ -144,14 +144,14 @@ class FixLink:
                 log.info("fix_sessions_changed", begun=sorted(fresh), ended=sorted(gone))
 
     async def send(self, delivery: Delivery) -> None:
-        """Return when the message is in the FIX session for good. ClientAwayError where nobody is logged on.
+        """Send a message durably into its FIX session. Raises ClientAwayError if it is not logged on.
 
-        ValueError where the engine cannot take it as a message at all: only a faulty format causes that.
+        Raises ValueError if the engine cannot parse the message, which only a faulty format causes.
         """
         await self.send_lot([delivery], lambda: None)
 
     async def send_lot(self, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:
-        """See LotLink. Raises as `send` does."""
+        """Send a batch to one client in order, calling `taken` for each. Raises as `send` does."""
         self._lots += 1
         child = self._child_of(lot[0].client)
         if child is None:
@@ -165,9 +165,9 @@ class FixLink:
             taken()
 
     async def order(self, client: str, word: str, number: int = 0) -> str:
-        """Do with a session what an operator says; what became of it. Raises CommandFailedError.
+        """Run an operator's command on a session and return its result. Raises CommandFailedError.
 
-        word: reset, resend from a number on, log-off, log-on, or test: see Orders.
+        word: reset, resend (from `number` on), log-off, log-on or test.
         """
         child = self._child_of(client)
         if child is None:
@@ -180,27 +180,27 @@ class FixLink:
 
     @property
     def child_pid(self) -> int | None:
-        """The engine's process; with several, that which has run longest. None where none runs."""
+        """The process id of the longest-running FIX engine; None if none is running."""
         return next((child.pid for child in self._children if child.pid is not None), None)
 
     def connected(self, client: str) -> bool:
-        """Whether the client is logged on now."""
+        """Return whether the client is logged on now."""
         return self._counts[client].connected
 
     def status(self) -> list[SessionStatus]:
-        """All sessions, for an operator."""
+        """Return the status of every FIX session, for operators."""
         return [self._status(session) for session in self._sessions.values()]
 
     def refused_logons(self) -> list[RefusedLogon]:
-        """The last ones, the newest first."""
+        """Return the most recent rejected FIX logons, newest first."""
         return self._front.refused_logons()
 
     def faults(self) -> Mapping[str, str]:
-        """What keeps a client out, or will soon: certificates and passwords; what a client has left out."""
+        """Return certificate, password and network problems, and lost messages, keyed by subject."""
         return self._front.faults()
 
     def has_news(self) -> bool:
-        """Whether a client has left out what nobody has heard of yet."""
+        """Return whether a client has gap-filled lost messages since `faults` was last called."""
         return self._front.left_out.is_new
 
     async def _free(self, client: str) -> None:
@@ -240,7 +240,7 @@ class FixLink:
 
 
 def fix_link(clients: Mapping[str, FixLinkSettings], state_dir: Path, refusals: Refusals) -> FixLink:
-    """The link of all clients with a FIX session. Raises ValueError where two cannot live together."""
+    """Build the link for all FIX clients. Raises ValueError if two sessions conflict."""
     return FixLink(_sessions(clients).values(), state_dir, on_engine_reject=refusals.refused_by_engine)
 
 

@@ -1,8 +1,8 @@
-"""The first message of a connection, and whose session it is for.
+"""Parses a connection's Logon message and finds the session that it is for.
 
-The daemon reads it whole before the engine sees a byte: the engine would wait for the rest of it, and all
-sessions with it. Who the client is, it reads in the very fields that the engine gets: those without data and
-secrets. Each of them can be read in one way alone. To quickfix 049 is 49, and data ends at any separator.
+The daemon reads the whole Logon first: the engine would stall all sessions while waiting for the rest. The
+client is identified from exactly the fields that the engine gets, without data fields and secrets, and each
+must be unambiguous: to quickfix 049 is 49, and data ends at any separator.
 """
 
 import re
@@ -50,9 +50,9 @@ _WRONG_COUNT = CodedText("logon_checksum")
 
 @dataclass(frozen=True, slots=True)
 class Logon:
-    """A logon. Its text never shows its fields: they may hold a password.
+    """A parsed FIX Logon. Its repr hides the fields, which may hold a password.
 
-    begin_string: the version, tag 8. fields: by tag, without data. plain: what the engine gets of it.
+    begin_string: tag 8. fields: by tag, without data fields. plain: the message without secrets.
     """
 
     begin_string: str
@@ -60,16 +60,16 @@ class Logon:
     plain: bytes = field(repr=False)
 
     def octets(self, tag: int) -> bytes:
-        """The value of a tag; empty where it is missing."""
+        """Return the bytes of a tag's value; empty if it is missing."""
         return self.fields.get(b"%d" % tag, b"")
 
     def value(self, tag: int) -> str:
-        """The same as text."""
+        """Return a tag's value as ASCII text; empty if it is missing."""
         return self.octets(tag).decode("ascii", "replace")
 
 
 def logon_of(message: bytes) -> Logon:
-    """A whole logon, read. Raises RefusedLogonError where it can be read in two ways, or is not whole."""
+    """Parse a complete Logon. Raises RefusedLogonError if it is ambiguous or badly framed."""
     head, body = _parted(message)
     fields = list(fields_in(body + b"\x01"))
     if not all(_TAG.fullmatch(tag) for tag, _ in fields):
@@ -85,18 +85,18 @@ def logon_of(message: bytes) -> Logon:
 
 
 def without_secrets(logon: bytes) -> bytes:
-    """A logon as the engine and its logs may have it: no username, no password, in whichever tag."""
+    """Remove usernames, passwords and data fields from a Logon, for the engine and its logs."""
     return logon_of(logon).plain
 
 
 def logon_for_engine(logon: bytes, password: str) -> bytes:
-    """A client's logon, without its secrets, as the engine takes it from the front: see engine_port."""
+    """Replace the credentials in a client's Logon by the secret that the proxy shares with the engine."""
     head, body = _parted(without_secrets(logon))
     return _whole(head, b"%b\x01%d=%b" % (body, PASSWORD_TAG, password.encode()))
 
 
 def with_credentials(username: str | None, password: bytes | None, logon: bytes) -> bytes:
-    """Our engine's logon as the client wants it."""
+    """Add Username (553) and Password (554) to our outgoing Logon, if a password is set."""
     if password is None:
         return logon
     head, body = _parted(logon)
@@ -105,7 +105,7 @@ def with_credentials(username: str | None, password: bytes | None, logon: bytes)
 
 
 def with_text(message: bytes, text: str) -> bytes:
-    """The engine's Logout with its reason in tag 58."""
+    """Add a reason as Text (58) to the engine's Logout message."""
     head, body = _parted(message)
     return _whole(head, body + b"\x0158=" + text.encode())
 
@@ -126,9 +126,9 @@ def _whole(head: bytes, body: bytes) -> bytes:
 
 
 def logon_in(came: bytes) -> tuple[Logon, bytes] | None:
-    """The logon at the beginning of a stream and what follows it; None where more must come.
+    """Split a stream's first bytes into its Logon and the rest; None if more bytes are needed.
 
-    Raises RefusedLogonError as soon as it can be none.
+    Raises RefusedLogonError as soon as they cannot be a Logon.
     """
     if came.startswith(_TLS_HANDSHAKE):
         raise RefusedLogonError(CodedText("logon_unexpected_tls"))
@@ -149,9 +149,9 @@ def logon_in(came: bytes) -> tuple[Logon, bytes] | None:
 
 
 def session_of(logon: Logon, here: Collection[FixSession], elsewhere: Collection[FixSession]) -> FixSession:
-    """Whose logon it is. here: the sessions at this address. elsewhere: those at others.
+    """Find the session that a Logon is for. here: sessions on this address; elsewhere: all others.
 
-    Raises RefusedLogonError, which names what differs.
+    Raises RefusedLogonError, which names the mismatch.
     """
     _check_fields(logon, _NAMES)
     theirs, ours = logon.value(49), logon.value(56)

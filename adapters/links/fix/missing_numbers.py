@@ -1,7 +1,7 @@
-"""Messages of a client's that never arrived, and that it does not send again.
+"""Detects client messages that never arrived and that the client gap-fills instead of resending.
 
-An engine that keeps its messages sends them again, and leaves out only its heartbeats and the like. One that
-keeps none leaves out all (123=Y): what was in them is lost, unless a person asks the client for it.
+An engine that persists its messages resends them and skips only admin messages. One that does not skips all
+(123=Y): their content is lost unless an operator asks the client for it.
 """
 
 import re
@@ -18,7 +18,7 @@ Numbers = tuple[range, ...]
 
 
 class MissingNumbers:
-    """Those of one connection."""
+    """Tracks the sequence numbers requested for resend on one FIX connection."""
 
     def __init__(self) -> None:
         self._missing: list[range] = []
@@ -26,12 +26,12 @@ class MissingNumbers:
         self._keeps_messages = False
 
     def asked(self, numbers: range) -> None:
-        """The client is asked for these."""
+        """Start tracking the sequence numbers that the client was asked to resend."""
         self._missing = [numbers] if numbers else []
         self._left_out, self._keeps_messages = [], False
 
     def came(self, message: bytes, number: int) -> Numbers:
-        """Note a message. Gives what its sender leaves out, once it has answered for all."""
+        """Record an incoming message; once the gap is closed, return the numbers presumed lost."""
         if not self._missing:
             return ()
         kind = message_type(message)
@@ -61,20 +61,20 @@ class MissingNumbers:
 
 
 class LeftOut:
-    """What clients have left out within a day, for a person. is_new: since the last look."""
+    """The sequence numbers that clients skipped in the last 24 hours. is_new: not yet reported."""
 
     def __init__(self) -> None:
         self.is_new = False
         self._by_client: dict[str, list[tuple[float, range]]] = {}
 
     def note(self, client: str, numbers: Sequence[range]) -> None:
-        """Note the numbers of messages that never arrived."""
+        """Record the sequence numbers of a client's messages that never arrived."""
         now = time.monotonic()
         self._by_client.setdefault(client, []).extend((now, each) for each in numbers)
         self.is_new = True
 
     def faults(self) -> dict[str, str]:
-        """What to ask each client."""
+        """Return a warning for each client with lost messages, and mark them as reported."""
         self.is_new, since = False, time.monotonic() - TOLD_SECONDS
         for client, noted in [*self._by_client.items()]:
             self._by_client[client] = [each for each in noted if each[0] > since]

@@ -1,7 +1,7 @@
-"""Messages that go out a second time, under a new number and marked as repeated (tag 97).
+"""Messages to be sent again under a new sequence number, with PossResend (tag 97).
 
-After a restart of the sequence numbers a client cannot ask for what it missed. So what it may not have taken
-is kept here until it has gone out again; an operator may have more sent again.
+After a sequence reset a client cannot request what it missed, so unconfirmed messages are stored here until
+they are resent. An operator can add more.
 """
 
 import base64
@@ -21,35 +21,35 @@ _ON_THE_WAY = timedelta(seconds=10)  # a client that is heard has what was sent 
 
 
 class PossibleResend(NamedTuple):
-    """id: the same for the same message, so that it enters the session once."""
+    """A FIX message to resend with PossResend (97=Y). id: stable, so that it is resent only once."""
 
     id: str
     raw: bytes
 
     @property
     def number(self) -> int:
-        """Under which it was sent first."""
+        """The sequence number under which the message was first sent."""
         return int(self.id.rpartition(".")[2])
 
     def is_of(self, epoch: str) -> bool:
-        """Whether it was sent first in this number space."""
+        """Return whether the message was first sent in this epoch (period between sequence resets)."""
         return self.id.startswith(f"{epoch}.")
 
 
 class PossibleResends:
-    """Those of one session, in order, in a file until they have gone out. Any thread may use it."""
+    """One session's ordered, file-backed queue of messages to resend. Thread-safe."""
 
     def __init__(self, state_dir: Path, session: str) -> None:
         self._path = state_dir / f"{session}.again"
         self._turn = threading.Lock()
 
     def add(self, resends: Iterable[PossibleResend]) -> None:
-        """On disk when this returns."""
+        """Append messages to the queue, durably and without duplicates."""
         with self._turn:
             self._keep({one.id: one.raw for one in (*self.waiting(), *resends)})
 
     def remove(self, resends: Iterable[PossibleResend]) -> None:
-        """They have gone out."""
+        """Remove messages from the queue once they have been resent."""
         gone = {one.id for one in resends}
         with self._turn:
             left = [one for one in self.waiting() if one.id not in gone]
@@ -65,7 +65,7 @@ class PossibleResends:
         put_in_place(part, self._path)
 
     def waiting(self) -> list[PossibleResend]:
-        """All that are to go out."""
+        """List the queued messages in order."""
         try:
             kept = json.loads(self._path.read_text("ascii"))
         except FileNotFoundError:
@@ -74,14 +74,14 @@ class PossibleResends:
 
 
 def sent_since(state_dir: Path, session: str, number: int) -> list[PossibleResend]:
-    """The business messages that were sent under this number or a later one."""
+    """List a session's business messages sent with this sequence number or a later one."""
     return _sent(state_dir, session, lambda sent, _: sent >= number)
 
 
 def perhaps_lost(state_dir: Path, session: str, taken: int, heard: datetime) -> list[PossibleResend]:
-    """What the client may not have taken.
+    """List a session's sent business messages that the client may not have received.
 
-    taken: up to this number it has confirmed all. heard: when something came from it last.
+    taken: the highest sequence number that it has confirmed. heard: when it last sent anything.
     """
     since = heard - _ON_THE_WAY
     return _sent(state_dir, session, lambda sent, raw: sent > taken and _sent_at(raw) > since)

@@ -1,4 +1,4 @@
-"""How everything between a client and the engine reads a message, so that no two of them read it differently.
+"""The one FIX field scanner for all code between client and engine, so that all of it agrees.
 
 Else a client could show the front one name and the engine another. A message ends where it does for quickfix.
 A field is what it is for the format (adapters/formats/fix/scan.py): it ends at the next separator, and data
@@ -21,7 +21,7 @@ TRAILER_BYTES = 7  # 10=nnn and its separator
 HEAD = re.compile(rb"8=FIX[^\x01]{1,8}\x019=(\d{1,12})\x01(35=A\x01)?")
 HEAD_BYTES_MAX = 40
 TOO_LOW = re.compile(r"MsgSeqNum too low, expecting (\d{1,9}) but received (\d+)")
-"""What QuickFIX engines say of a sequence number that they have seen already."""
+"""The text with which QuickFIX engines reject a sequence number that they have already seen."""
 # Type, numbers, names, times, repetitions, and the way back for a reject.
 SESSION_TAGS = frozenset(
     b"%d" % tag
@@ -38,23 +38,23 @@ OF_SESSIONS: DataFields = {
     b"1401": b"1402",
     b"1403": b"1404",
 }
-"""Those of the session's own messages, in all versions."""
+"""The length and data tags of session-level messages, in all FIX versions."""
 
 _EVERY_FIELD = re.compile(rb"\x01(?:([^\x01=]*)=)?([^\x01]*)(?=\x01)")
 _LENGTH = re.compile(rb"\d{1,9}")
 
 
 class Field(NamedTuple):
-    """A field without its separator. tag: empty where there is no equals sign."""
+    """A FIX tag and value as bytes. tag: empty if the field has no equals sign."""
 
     tag: bytes
     value: bytes
 
 
 def end_of(came: bytes, head: re.Match[bytes]) -> int:
-    """Where the message ends whose HEAD was found in `came`; behind all that came where more must come.
+    """Return the end offset of the message that starts at `head`; beyond `came` if it is incomplete.
 
-    With a wrong length it ends with the first checksum behind the place that the length names.
+    If BodyLength is wrong, the message ends with the first CheckSum after the stated length.
     """
     trailer = head.end(1) + 1 + int(head[1])
     if len(came) < trailer + TRAILER_BYTES:
@@ -67,7 +67,7 @@ def end_of(came: bytes, head: re.Match[bytes]) -> int:
 def fields_in(
     message: bytes, data: DataFields = OF_SESSIONS, wanted: re.Pattern[bytes] = _EVERY_FIELD
 ) -> Iterator[Field]:
-    """The fields behind the first separator, in order. wanted: finds some of them and all lengths of data."""
+    """Yield a FIX message's fields after the first. wanted: selects fields; must match data lengths."""
     at = 0
     while (found := wanted.search(message, at)) is not None:
         field, at = Field(found[1] or b"", found[2]), found.end()
@@ -83,32 +83,32 @@ def fields_in(
 
 
 def session_fields(message: bytes, data: DataFields = OF_SESSIONS) -> Iterator[Field]:
-    """The fields that sessions need, wherever they stand outside of data."""
+    """Yield a message's session-level fields, wherever they stand outside data fields."""
     return (
         field for field in fields_in(message, data, _wanted(frozenset(data))) if field.tag in SESSION_TAGS
     )
 
 
 def value_in(message: bytes, tag: int) -> str:
-    """The first value of a tag as text; empty where it is missing."""
+    """Return the first value of a tag in a raw FIX message, as text; empty if it is missing."""
     name = b"%d" % tag
     found = next((field.value for field in fields_in(message) if field.tag == name), b"")
     return found.decode("ascii", "replace")
 
 
 def message_type(message: bytes) -> bytes:
-    """Tag 35 of a message, empty where it has none."""
+    """Return the MsgType (35) of a raw FIX message; empty if it has none."""
     return next((field.value for field in session_fields(message) if field.tag == b"35"), b"")
 
 
 def sequence_number(message: bytes) -> int | None:
-    """Tag 34 of a message, None where it has none."""
+    """Return the MsgSeqNum (34) of a raw FIX message; None if it has none."""
     found = next((field.value for field in session_fields(message) if field.tag == b"34"), b"")
     return int(found) if re.fullmatch(rb"\d{1,18}", found) else None
 
 
 def checksum_holds(message: bytes) -> bool:
-    """Whether the message came through whole: its last field is the sum of all bytes before it."""
+    """Return whether a raw FIX message ends with a correct CheckSum (10)."""
     trailer = message.rfind(b"\x0110=") + 1
     told = re.fullmatch(rb"10=0*(\d{1,3})\x01", message[trailer:])
     return trailer > 0 and told is not None and int(told[1]) == checksum(message[:trailer])

@@ -1,4 +1,4 @@
-"""Bytes between a client and the engine, message by message. Too long a message ends the connection."""
+"""Relays FIX messages between a client and the engine. An oversized message ends the connection."""
 
 import asyncio
 import re
@@ -16,13 +16,13 @@ Rewrite = Callable[[bytes], bytes]
 
 
 class BrokenStreamError(Exception):
-    """The bytes are no FIX stream that we take: too long a message."""
+    """A FIX stream contains a message above the size limit."""
 
 
 class MessageCutter:
-    """Cuts a stream into messages, and has each rewritten once it is whole: logons, and all others.
+    """Splits a byte stream into FIX messages, and rewrites logons and others by a callback each.
 
-    What stands between two messages is left out, as FIX has it: the engine might see a beginning in it.
+    Bytes between messages are dropped, as FIX prescribes: the engine might take them for a message's start.
     """
 
     def __init__(self, message_bytes_max: int, logon: Rewrite = bytes, other: Rewrite = bytes) -> None:
@@ -33,9 +33,9 @@ class MessageCutter:
         self._needed = 0
 
     def pass_on(self, chunk: bytes) -> bytes:
-        """What may go by of these bytes and of those held back. BrokenStreamError for too long a message.
+        """Add a chunk and return the complete messages, rewritten; an incomplete one stays buffered.
 
-        Held back is a message that is not yet whole.
+        Raises BrokenStreamError for an oversized message.
         """
         self._held += chunk
         if len(self._held) < self._needed:
@@ -71,16 +71,16 @@ def _beginning(chunk: bytes, at: int) -> int:
 async def pass_between(
     client: ByteStream, engine: PlainStream, to_engine: MessageCutter, to_client: MessageCutter | None
 ) -> None:
-    """Until one of both ends. to_client: None where all passes as it is."""
+    """Relay between client and engine until either closes. to_client: None to pass bytes unchanged."""
     directions = (_pass(client, engine, to_engine), _pass(engine, client, to_client))
     await _until_one_ends(*directions)
     await _heard_out(engine)
 
 
 async def _heard_out(engine: PlainStream) -> None:
-    """Have the engine read what the client has said last, such as why it leaves.
+    """Let the engine read the client's last bytes, such as its Logout, before closing.
 
-    Where we hang up on what the engine has just said, it cannot tell any more who we are, and reads nothing.
+    If we close with the engine's output unread, it can no longer identify us and reads nothing.
     """
     engine.writer.write_eof()
     with suppress(TimeoutError):

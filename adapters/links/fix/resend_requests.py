@@ -1,8 +1,8 @@
-"""Has a client send again only what is missing.
+"""Narrows the engine's ResendRequests to the messages that are really missing.
 
-quickfix asks for all from the first missing number on (16=0), also for what has come behind the gap, and
-waits. An engine that keeps no messages answers that by a gap fill over all of them: what had come would never
-be read, and its sender would not know. So the request ends where the client's messages go on.
+quickfix requests everything from the first missing number on (16=0), including messages received after the
+gap. A client that persists nothing gap-fills them all, so those would be dropped without its knowledge. The
+request is therefore cut off at the end of the gap.
 """
 
 import re
@@ -18,22 +18,22 @@ _LENGTH = re.compile(rb"\x019=\d+\x01")
 
 
 class ResendRequests:
-    """Those of one connection."""
+    """Tracks sequence gaps on one FIX connection, and limits our ResendRequests to them."""
 
     def __init__(self, logon: bytes = b"") -> None:
         self.logged_on(logon)
 
     def logged_on(self, logon: bytes) -> None:
-        """Note a client's logon. Its numbers may have begun anew."""
+        """Restart tracking at a client's Logon, whose sequence numbers may have been reset."""
         self._last = self._logon = sequence_number(logon) or 0
         self._after_gaps = [self._last]  # numbers before which others may be missing
         self._missing = MissingNumbers()
 
     def came(self, message: bytes) -> Numbers:
-        """Note any other message of the client's. Gives those since its logon that never will arrive.
+        """Record a client's message; return the sequence numbers since logon that will never arrive.
 
-        What is not whole has not come: the engine passes over it, and asks for it. What is missing at a logon
-        may be logons alone, which a client repeats until it gets in.
+        A garbled message does not count: the engine skips and requests it. A gap before the Logon is ignored,
+        since it may consist of failed Logons alone.
         """
         number = sequence_number(message) or 0
         if not is_whole(message):
@@ -44,7 +44,7 @@ class ResendRequests:
         return self._missing.came(message, number)
 
     def narrowed(self, message: bytes) -> bytes:
-        """A message of the engine's as the client gets it."""
+        """Limit an open-ended ResendRequest to the gap; return other outgoing messages unchanged."""
         if _REQUEST not in message[:HEAD_BYTES_MAX]:
             return message
         first, last = (int(value_in(message, tag) or 0) for tag in (7, 16))

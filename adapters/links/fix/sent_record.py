@@ -1,10 +1,10 @@
-"""Which deliveries already have a sequence number: what makes a repeated `send` harmless.
+"""Records which deliveries have a FIX sequence number, so that a repeated `send` is harmless.
 
-quickfix gives a message its number, then writes it to its store, then raises the store's next number,
-then sends. Between the first two the delivery's id is noted here. After a crash the store decides: a
-number below its next one is in the store, and the FIX session itself sees to it that the peer gets it; a
-number that is not was never sent, and its note is dropped. So a delivery enters the FIX session once,
-wherever the process was killed.
+quickfix gives a message its number, then writes it to its store, then raises the store's next number, then
+sends. Between the first two the delivery's id is noted here. After a crash the store decides: a number below
+its next one is in the store, and the FIX session itself sees to it that the peer gets it; a number that is
+not was never sent, and its note is dropped. So a delivery enters the FIX session once, wherever the process
+was killed.
 
 A number space is called an epoch: when the session's numbers restart at 1, quickfix makes its store anew.
 """
@@ -21,7 +21,7 @@ _NOBODY = ""
 
 
 class SentNumber(NamedTuple):
-    """One delivery that was given a number."""
+    """The FIX sequence number and epoch assigned to one delivery."""
 
     epoch: str
     number: int
@@ -29,7 +29,7 @@ class SentNumber(NamedTuple):
 
 
 class SentRecord:
-    """The notes of one session, newest last, in an append-only file that is compacted now and then."""
+    """One session's append-only file of delivery ids and sequence numbers, compacted at times."""
 
     def __init__(self, state_dir: Path, session: str, ids_max: int = SENT_IDS_MAX) -> None:
         self._path = state_dir / f"{session}.sent"
@@ -44,24 +44,24 @@ class SentRecord:
         return any(delivery in numbers for numbers in self._numbers.values())
 
     def name_of(self, epoch: str, number: int) -> str | None:
-        """The delivery that has this number."""
+        """Return the id of the delivery sent with this sequence number; None if there is none."""
         numbers = self._numbers.get(epoch, {})
         return next((name for name, own in numbers.items() if own == number), None)
 
     def note(self, note: SentNumber) -> None:
-        """Note a delivery before quickfix writes it to its store."""
+        """Record a delivery's sequence number before quickfix writes the message to its store."""
         self._keep(note)
         os.write(self._descriptor, _line(note))
         self._written += 1
 
     def forget(self, delivery: str) -> None:
-        """The delivery got no further than its note. Another message will have the number: say so."""
+        """Cancel the record of a delivery that was not sent, since its number will be reused."""
         for epoch, numbers in self._numbers.items():
             if (number := numbers.pop(delivery, None)) is not None:
                 os.write(self._descriptor, _line(SentNumber(epoch, number, _NOBODY)))
 
     def sync(self) -> None:
-        """Have the disk take the notes; compact where the file has grown."""
+        """Flush the records to disk, and compact the file if it has grown too large."""
         os.fdatasync(self._descriptor)
         if self._written > self._ids_max:
             os.close(self._descriptor)
@@ -101,7 +101,7 @@ def _line(note: SentNumber) -> bytes:
 
 
 def notes_in(path: Path) -> list[SentNumber]:
-    """The notes in a file. A last line without its end was being written when the process died: not noted."""
+    """Read the records of a sent-deliveries file, ignoring a last line cut short by a crash."""
     try:
         lines = path.read_bytes().split(b"\n")[:-1]
     except FileNotFoundError:

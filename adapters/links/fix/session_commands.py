@@ -1,6 +1,6 @@
-"""What the engine does with one session on command: of an operator, of its hours, or of a changed file.
+"""Runs commands on one FIX session for an operator, its schedule, or a configuration change.
 
-Each command runs on a thread of its own, for it waits for the client; two for one session run in turn.
+Each command has its own thread, because it waits for the client; commands for one session run in turn.
 """
 
 import secrets
@@ -24,29 +24,29 @@ _LOOK_SECONDS = 0.02
 
 
 class CommandRefusedError(Exception):
-    """It was not done; the text says why."""
+    """The FIX engine could not carry out a session command; the message gives the reason."""
 
 
 class CommandedSession(Protocol):
-    """One session at quickfix."""
+    """The interface of a quickfix session that session commands need."""
 
     book: SessionBook
 
     def live(self) -> Any:
-        """quickfix's own object, for the moment."""
+        """Return quickfix's own session object, which must not be kept."""
         ...
 
     def is_connected(self) -> bool:
-        """Whether quickfix still holds a connection of its, logged on or not."""
+        """Return whether quickfix still holds a connection for the session, logged on or not."""
         ...
 
     def test(self, name: str) -> None:
-        """Send a test request with this name."""
+        """Send a TestRequest with this TestReqID."""
         ...
 
 
 class SessionCommands:
-    """All commands for one session. send_again: has the resends sent that wait."""
+    """Executes the commands and schedule of one FIX session. send_again: sends queued resends."""
 
     def __init__(self, session: CommandedSession, handover: Handover, send_again: Callable[[], None]) -> None:
         self._session = session
@@ -59,7 +59,7 @@ class SessionCommands:
         self._is_shut = False  # to a stranger, until the client comes
 
     def begin(self, *, held_off: bool) -> None:
-        """Before the engine takes or opens any connection."""
+        """Apply an operator's log-off and start the schedule, before the engine makes any connection."""
         self._held_off = held_off
         if held_off:
             self._session.live().logout()
@@ -68,7 +68,7 @@ class SessionCommands:
             threading.Thread(target=guarded(self._keep_hours_forever), name="hours", daemon=True).start()
 
     def meet(self, *, is_stranger: bool) -> None:
-        """Somebody speaks who is not logged on. quickfix hangs up on a stranger before all else."""
+        """Disable the session for a peer that bypassed the proxy, and re-enable it for the client."""
         live = self._session.live()
         if is_stranger and live.isEnabled():
             live.logout()
@@ -78,7 +78,7 @@ class SessionCommands:
             self._let_in()
 
     def carry_out(self, word: str, number: int) -> str:
-        """What became of it. Raises CommandRefusedError."""
+        """Execute the command `word` and return its result text. Raises CommandRefusedError."""
         commands: dict[str, Callable[[], str]] = {
             RELEASE: self._release,
             FREE: self._free,
@@ -99,7 +99,7 @@ class SessionCommands:
         return "released"
 
     def _free(self) -> str:
-        """The client logs on anew. A network that failed has told us nothing of its old connection's end."""
+        """Drop a client's old connection if it is dead: a failed network does not report its end."""
         live = self._session.live()
         if live.isLoggedOn():
             if self._answers(SIGN_SECONDS_MAX):
@@ -199,7 +199,7 @@ class SessionCommands:
         self._handover.drain_of(self._book.received)
 
     def _restart_numbers(self) -> int:
-        """While the client is away; how many messages will be sent again."""
+        """Reset the numbers while the client is away; return how many messages will be resent."""
         book, live = self._book, self._session.live()
         lost = book.perhaps_lost()
         if lost:

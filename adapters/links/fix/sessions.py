@@ -1,9 +1,8 @@
-"""What quickfix is told of FIX sessions: its settings file and its dictionary.
+"""Generates quickfix's settings file and data dictionaries.
 
-The engine minds the session: framing, header, sequence, logon. What a message says is minded by the
-format, which answers with all problems at once in business terms. So the engine gets a *relaxed* copy of
-the client's data dictionary that knows the messages and their groups, and leaves to the format what is
-required, which codes exist, and what a number looks like.
+The engine handles only the session layer: framing, header, sequence and logon. The format validates the
+content and reports all problems at once in business terms. So the engine gets a *relaxed* copy of the
+client's dictionary: messages and groups, without required marks, codes or number formats.
 """
 
 import hashlib
@@ -23,7 +22,7 @@ _OF_TRADES = frozenset(("8", "AD", "AE", "AK", "AQ", "AR", "AS", "AT", "BM", "BN
 
 
 def engine_settings(sessions: Iterable[EngineSession], state_dir: Path, listen_port: int) -> str:
-    """quickfix's settings file for sessions of one role. All acceptors listen on `listen_port`."""
+    """Render quickfix's settings file for sessions of one role. Acceptors share `listen_port`."""
     default = {
         "FileStorePath": str(state_dir),
         "UseDataDictionary": "Y",
@@ -42,13 +41,13 @@ def engine_settings(sessions: Iterable[EngineSession], state_dir: Path, listen_p
 
 
 def relaxed_path(dictionary: Path, state_dir: Path) -> Path:
-    """Where the relaxed copy of a dictionary lies, for all sessions that use it."""
+    """Return the path of a FIX dictionary's relaxed (session-layer only) copy, shared by sessions."""
     name = hashlib.sha256(os.fsencode(dictionary.absolute())).hexdigest()[:8]
     return state_dir / f"{dictionary.stem}-{name}.dictionary.xml"
 
 
 def write_relaxed(dictionary: Path, state_dir: Path) -> Path:
-    """Write the relaxed copy anew, whole at any moment: another engine may be reading it."""
+    """Write a FIX dictionary's relaxed copy atomically, since another engine may be reading it."""
     path = relaxed_path(dictionary, state_dir)
     part = path.with_suffix(f".{os.getpid()}")
     part.write_bytes(relaxed_dictionary(dictionary.read_bytes()))
@@ -57,14 +56,13 @@ def write_relaxed(dictionary: Path, state_dir: Path) -> Path:
 
 
 def relaxed_dictionary(dictionary: bytes) -> bytes:
-    """The session layer's share of a data dictionary.
+    """Reduce a QuickFIX data dictionary to the parts that the session layer needs.
 
-    Kept: header, trailer, administrative messages and their fields, which messages exist, and the groups
-    of each. Dropped for business messages: fields outside of groups, required marks, codes, number and date
-    types.
-    Data fields become text everywhere: quickfix trusts the length before them without looking whether the
-    message is that long, and a wrong length would end the process. The price is that the engine cannot send
-    a field separator inside of a data field. What it receives it sees in an envelope: see `envelope`.
+    Kept: header, trailer, administrative messages and their fields, which messages exist, and the groups of
+    each. Dropped for business messages: fields outside of groups, required marks, codes, number and date
+    types. Data fields become text everywhere: quickfix trusts the length before them without looking whether
+    the message is that long, and a wrong length would end the process. The price is that the engine cannot
+    send a field separator inside of a data field. What it receives it sees in an envelope: see `envelope`.
     """
     root = ET.fromstring(dictionary)  # noqa: S314  # the operator's own file
     kept = _names_of_the_session_layer(root)
@@ -86,9 +84,9 @@ def relaxed_dictionary(dictionary: bytes) -> bytes:
 
 
 class Groups:
-    """Writes business messages with their groups alone, and with what their components hold in place.
+    """Renders a dictionary's business messages with only their groups, and components inlined.
 
-    quickfix looks each component up again wherever it is used: FIX 5.0SP2 would take it seconds.
+    quickfix resolves a component at each use, which would take it seconds for FIX 5.0SP2.
     """
 
     def __init__(self, root: ET.Element) -> None:
@@ -96,7 +94,7 @@ class Groups:
         self._written: dict[tuple[str | None, bool], str] = {}
 
     def message(self, message: ET.Element) -> str:
-        """The message; empty for one that is long and never about a trade: an engine holds them in memory."""
+        """Render one message's XML; empty for a long one unrelated to trades, to save engine memory."""
         groups, kind = self._members(message, in_group=False), message.get("msgtype", "")
         if len(groups) > _LONG_MESSAGE and kind not in _OF_TRADES:
             return ""

@@ -1,4 +1,4 @@
-"""The settings of FIX sessions, as a client's file gives them."""
+"""The settings of a FIX session in a client's file."""
 
 import re
 from collections.abc import Iterable, Mapping
@@ -61,7 +61,7 @@ TimeZone = Annotated[str, AfterValidator(_time_zone)]
 
 
 class FixLinkSettings(FixAccessSettings):
-    """A FIX session with the client's engine.
+    """The [link] settings of a client that connects over a FIX session.
 
     role: "acceptor" waits for the client's engine at host and port, "initiator" connects to it.
     begin_string: the version, tag 8. FIXT.1.1 carries FIX 5.0SP2, and understands what is said in 5.0 or 4.4.
@@ -111,7 +111,7 @@ class FixLinkSettings(FixAccessSettings):
 
     @property
     def hours(self) -> Hours | None:
-        """When the session is open; None for always, and where the engine minds it itself: daily, by UTC."""
+        """The session's schedule; None if it is always open, or daily in UTC, which quickfix handles."""
         if self.start_time is None or self.end_time is None:
             return None
         if self.time_zone is None and self.days == WEEKDAYS and not self.holidays:
@@ -122,7 +122,7 @@ class FixLinkSettings(FixAccessSettings):
     @property
     @override
     def of_format(self) -> Mapping[str, Any]:
-        """The session's version, dictionary and character set are those of its messages."""
+        """The FIX version, dictionary and character set that the session dictates to the format."""
         return {
             "begin_string": self.begin_string,
             "data_dictionary": self.data_dictionary,
@@ -134,13 +134,13 @@ class FixLinkSettings(FixAccessSettings):
     @property
     @override
     def files_kept(self) -> tuple[Path, ...]:
-        """The dictionary. Certificates and the password are read at each logon."""
+        """The data dictionary, if any. Certificates and the password are read at each logon."""
         return (self.data_dictionary,) if self.data_dictionary else ()
 
     @property
     @override
     def description(self) -> str:
-        """Version, names, address, and when numbers restart."""
+        """A short description of the session: version, CompIDs, address and sequence resets."""
         way = "listening at" if self.role == "acceptor" else "connecting to"
         restarts = f", sequence numbers restart on {' and '.join(self.reset_on)}" if self.reset_on else ""
         return f"FIX session {self.name}, {way} {self.host}:{self.port}{restarts}"
@@ -148,13 +148,13 @@ class FixLinkSettings(FixAccessSettings):
     @property
     @override
     def listens(self) -> tuple[str, int] | None:
-        """Where an acceptor waits."""
+        """The host and port on which an acceptor listens; None for an initiator."""
         return (self.host, self.port) if self.role == "acceptor" else None
 
     @property
     @override
     def exposed(self) -> str:
-        """An acceptor that others reach. Where we connect, nobody else can come."""
+        """A warning if an unprotected acceptor is reachable from other machines; else empty."""
         if self.role == "initiator" or self.is_protected or is_loopback(self.host):
             return ""
         return (
@@ -165,31 +165,31 @@ class FixLinkSettings(FixAccessSettings):
 
     @property
     def name(self) -> str:
-        """The session as quickfix names it and its files."""
+        """The session id that quickfix uses, also for its files: version and both CompIDs."""
         return f"{self.begin_string}-{self.sender_comp_id}-{self.target_comp_id}"
 
     @property
     def dictionaries(self) -> tuple[Path, ...]:
-        """The client's full data dictionary; with FIXT.1.1 the session's own messages have one before it."""
+        """The paths of the data dictionaries; with FIXT.1.1 the transport dictionary comes first."""
         if self.begin_string != "FIXT.1.1":
             return (self.data_dictionary or installed(self.begin_string),)
         return installed(self.begin_string), self.data_dictionary or installed("FIX.5.0SP2")
 
 
 class FixSession(FixLinkSettings):
-    """The session of one client. client: its name in the configuration; what comes and goes carries it."""
+    """The settings of a FIX session, together with its client's name in the configuration."""
 
     client: Annotated[str, Field(min_length=1, max_length=128)]
 
     @property
     def data_fields(self) -> DataFields:
-        """Which fields the client's format cuts by their length."""
+        """The length-prefixed data fields in the client's dictionary: data tag by length tag."""
         found = load(self.dictionaries[-1]).data_of
         return {length.encode(): data.encode() for length, data in found.items()}
 
     @property
     def engine_words(self) -> dict[str, Any]:
-        """What the engine's process has to know of it, as JSON can say it: see engine_session."""
+        """The session's settings for the engine process, as a JSON-compatible dict."""
         hours = self.hours
         return {
             **{name: getattr(self, name) for name in _TOLD_TO_ENGINE},
@@ -206,7 +206,7 @@ class FixSession(FixLinkSettings):
 
 
 def check_sessions(sessions: Iterable[FixSession]) -> None:
-    """Raises ValueError where a session cannot live, or two cannot beside one another."""
+    """Raise ValueError if a FIX dictionary is missing, or a client or session id occurs twice."""
     seen: set[str] = set()
     for session in sessions:
         if session.data_dictionary is not None and not session.data_dictionary.is_file():

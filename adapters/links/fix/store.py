@@ -1,12 +1,12 @@
-"""quickfix's file store, as far as we read it, and the one number in it that we correct before a start.
+"""Reads quickfix's file store, and corrects its sequence numbers before a start.
 
-quickfix keeps, per session, a file with the next number to send and the next number to receive, and a
-file that it writes once, when it begins a number space (an *epoch*: numbers from 1).
+quickfix keeps, per session, a file with the next number to send and the next number to receive, and a file
+that it writes once, when it begins a number space (an *epoch*: numbers from 1).
 
-The engine counts a message as received when the daemon has its bytes, not when the daemon has stored
-them: waiting for the disk for each message alone would cost most of the throughput. So a mark beside the
-store says up to which number all is stored. After a crash the next number to receive goes back to the one
-behind the mark, and FIX has the client send again what may have been lost.
+The engine counts a message as received when the daemon has its bytes, not when the daemon has stored them:
+waiting for the disk for each message alone would cost most of the throughput. So a mark beside the store says
+up to which number all is stored. After a crash the next number to receive goes back to the one behind the
+mark, and FIX has the client send again what may have been lost.
 """
 
 import os
@@ -26,10 +26,10 @@ _BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 
 
 def store_epoch(state_dir: Path, session: str) -> str:
-    """The name of the store's present number space; empty where there is no store yet.
+    """Return the id of a session's epoch (period between sequence resets); empty without a store.
 
-    The text in quickfix's file counts whole seconds, and two restarts may fall into one: the file's own
-    time serves.
+    The id is the session file's modification time: the text in that file has whole seconds only, and two
+    resets may fall into one second.
     """
     try:
         return f"{(state_dir / f'{session}.session').stat().st_mtime_ns:x}"
@@ -38,9 +38,9 @@ def store_epoch(state_dir: Path, session: str) -> str:
 
 
 def restore_epoch(state_dir: Path, session: str) -> None:
-    """Give a copied store back the name of its number space: tar keeps only whole seconds of a file's time.
+    """Restore the epoch id of a copied store, whose file time tar has truncated to whole seconds.
 
-    Under another name nothing would count as stored, and the client would have to send everything again.
+    With another id nothing would count as stored, and the client would have to resend everything.
     """
     made, mark = state_dir / f"{session}.session", state_dir / f"{session}.{STORED}"
     with suppress(FileNotFoundError, ValueError):
@@ -51,7 +51,7 @@ def restore_epoch(state_dir: Path, session: str) -> None:
 
 
 def store_next_numbers(state_dir: Path, session: str) -> tuple[int, int]:
-    """The next number to send and the next to receive; 1 and 1 where there is no store yet."""
+    """Read a session's next outgoing and incoming sequence numbers; (1, 1) without a store."""
     try:
         sending, receiving = (state_dir / f"{session}.seqnums").read_text("ascii").split(":")
         return int(sending), int(receiving)
@@ -60,7 +60,7 @@ def store_next_numbers(state_dir: Path, session: str) -> tuple[int, int]:
 
 
 def stored_backwards(state_dir: Path, session: str) -> Iterator[tuple[int, bytes]]:
-    """What was sent in the present number space, the newest first: a session may have years behind it."""
+    """Yield number and bytes of the messages sent since the last sequence reset, newest first."""
     try:
         places, body = ((state_dir / f"{session}.{part}").open("rb") for part in ("header", "body"))
     except FileNotFoundError:
@@ -87,7 +87,7 @@ def _backwards(places: BinaryIO) -> Iterator[bytes]:
 
 
 def sync_store(state_dir: Path, session: str) -> None:
-    """Have the disk take what quickfix has written; quickfix itself leaves it to the operating system."""
+    """Fsync a session's quickfix store, which quickfix itself does not do."""
     for part in ("body", "header", "seqnums"):
         descriptor = os.open(state_dir / f"{session}.{part}", os.O_RDONLY)
         try:
@@ -98,10 +98,10 @@ def sync_store(state_dir: Path, session: str) -> None:
 
 
 class PowerCut:
-    """Keeps our numbers ahead of the peer's when the host went down without our having said so.
+    """Skips outgoing FIX sequence numbers after the host went down without a clean shutdown.
 
-    The store on disk may then be behind what the peer has seen, and a number used twice ends a session
-    until a person mends it. A number left out does not: the peer asks, and quickfix says that it was none.
+    The store may then lag behind what the peer has seen, and a reused number blocks the session until an
+    operator fixes it. A skipped number does not: the peer requests it, and quickfix sends a gap fill.
     """
 
     def __init__(self, state_dir: Path, session: str) -> None:
@@ -110,7 +110,7 @@ class PowerCut:
         self._note = state_dir / f"{session}.boot"
 
     def skip_numbers(self, boot: str | None = None) -> int:
-        """Before quickfix starts, and after what reads the store. How many numbers are left out."""
+        """Skip numbers after an unclean reboot; return how many. Call last before quickfix starts."""
         boot = _boot() if boot is None else boot
         last = self._note.read_text("ascii") if self._note.exists() else boot
         part = self._note.with_suffix(".boot-new")
@@ -124,17 +124,16 @@ class PowerCut:
         return skipped
 
     def ended_well(self) -> None:
-        """The store is on disk; the host may go down."""
+        """Sync the store and record a clean shutdown, so that no numbers are skipped after a reboot."""
         with suppress(FileNotFoundError):
             sync_store(self._state_dir, self._session)
         self._note.unlink(missing_ok=True)
 
 
 class Mark:
-    """Up to which number of the present epoch something is done.
+    """A file that holds the sequence number up to which a session's messages are processed.
 
-    It may lag behind the truth, after a power cut for instance, and then costs a repetition. It is never
-    ahead of it.
+    It may lag, after a power cut for instance, which costs a repetition. It is never ahead.
     """
 
     def __init__(self, state_dir: Path, session: str, part: str) -> None:
@@ -143,12 +142,12 @@ class Mark:
         self._descriptor = os.open(state_dir / f"{session}.{part}", os.O_RDWR | os.O_CREAT, 0o600)
 
     def set(self, number: int) -> None:
-        """Everything up to `number` is done."""
+        """Record that all messages up to sequence number `number` are processed."""
         words = f"{store_epoch(self._state_dir, self._session)} {number}"
         os.pwrite(self._descriptor, f"{words:<48}\n".encode(), 0)
 
     def number(self) -> int:
-        """The number; 0 where nothing is marked in this epoch."""
+        """Return the marked sequence number; 0 if none was marked since the last sequence reset."""
         epoch = store_epoch(self._state_dir, self._session)
         marked, _, number = (
             os.pread(self._descriptor, 64, 0).decode("ascii", "replace").strip().partition(" ")
@@ -156,18 +155,18 @@ class Mark:
         return int(number) if epoch and marked == epoch and number.isdigit() else 0
 
     def changed_at(self) -> datetime:
-        """When it was set last."""
+        """Return when the watermark was last set."""
         return datetime.fromtimestamp(os.fstat(self._descriptor).st_mtime, UTC)
 
 
 class StoredMark(Mark):
-    """Up to which number everything that was received is stored."""
+    """The sequence number up to which the daemon has stored all received FIX messages."""
 
     def __init__(self, state_dir: Path, session: str) -> None:
         super().__init__(state_dir, session, STORED)
 
     def go_back(self) -> int:
-        """Before quickfix starts: have it expect what is not known to be stored. How many numbers back."""
+        """Before quickfix starts, rewind its incoming number to the first unstored; return by how many."""
         if not store_epoch(self._state_dir, self._session):
             return 0
         sending, receiving = store_next_numbers(self._state_dir, self._session)

@@ -1,4 +1,4 @@
-"""A connection as bytes in and out, with TLS or without.
+"""Byte streams over TCP, with or without TLS.
 
 Why pyOpenSSL: Python's ssl module takes a client's certificate only from a known authority. Most FIX clients
 have signed theirs themselves, and it is known by its SHA-256. Here the handshake takes any certificate that
@@ -18,50 +18,50 @@ _CIPHERS_OF_TLS_12 = b"ECDHE+AESGCM:ECDHE+CHACHA20"
 
 
 class ByteStream(Protocol):
-    """One connection."""
+    """The interface of a bidirectional asynchronous byte connection."""
 
     async def read(self) -> bytes:
-        """What came; empty at the end."""
+        """Read the next available bytes; empty at the end of the stream."""
         ...
 
     async def write(self, chunk: bytes) -> None:
-        """Return when there is room for more."""
+        """Write bytes, and wait until the connection can take more."""
         ...
 
     def close(self) -> None:
-        """Hang up."""
+        """Close the connection."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class PlainStream:
-    """Bytes as they are."""
+    """An unencrypted TCP connection."""
 
     reader: asyncio.StreamReader
     writer: asyncio.StreamWriter
 
     async def read(self) -> bytes:
-        """See ByteStream."""
+        """Read the next available bytes; empty at the end of the stream."""
         return await self.reader.read(CHUNK)
 
     async def write(self, chunk: bytes) -> None:
-        """See ByteStream."""
+        """Write bytes, and wait until the connection can take more."""
         self.writer.write(chunk)
         await self.writer.drain()
 
     def close(self) -> None:
-        """See ByteStream."""
+        """Close the connection."""
         self.writer.close()
 
 
 class TlsError(Exception):
-    """No TLS connection came about, or it broke."""
+    """A TLS handshake failed, or an established TLS connection broke."""
 
 
 class TlsStream:
-    """Bytes through TLS. host: where we have connected to; None where the other side has.
+    """A TLS connection over TCP. host: the server's name if we are the client, else None.
 
-    peer: the other side's certificate and those that it sent along, after `shake`.
+    peer: the peer's certificate chain, leaf first, set by the handshake.
     """
 
     def __init__(self, inner: PlainStream, context: SSL.Context, host: str | None) -> None:
@@ -76,7 +76,7 @@ class TlsStream:
         self.peer: tuple[Certificate, ...] = ()
 
     async def shake(self) -> None:
-        """Agree on keys. Raises TlsError."""
+        """Perform the TLS handshake and record the peer's certificates. Raises TlsError."""
         while True:
             try:
                 self._tls.do_handshake()
@@ -94,7 +94,7 @@ class TlsStream:
         self.peer = (own, *(each for each in chain if each != own)) if own else ()
 
     async def read(self) -> bytes:
-        """See ByteStream. Raises TlsError for bytes that were tampered with."""
+        """Read the next decrypted bytes; empty at the end. Raises TlsError for tampered data."""
         while True:
             try:
                 return self._tls.recv(CHUNK)
@@ -108,13 +108,13 @@ class TlsStream:
                 return b""
 
     async def write(self, chunk: bytes) -> None:
-        """See ByteStream."""
+        """Encrypt and write bytes, and wait until the connection can take more."""
         while chunk:
             chunk = chunk[self._tls.send(chunk) :]
         await self._flush()
 
     def close(self) -> None:
-        """See ByteStream."""
+        """Send the TLS shutdown alert if possible, and close the connection."""
         try:
             self._tls.shutdown()
             self._inner.writer.write(self._tls.bio_read(CHUNK))
@@ -146,7 +146,7 @@ def _is_address(host: str) -> bool:
 
 
 def tls_context(certificates: tuple[Certificate, ...], key: Any, *, accepts: bool) -> SSL.Context:
-    """What we show, and that the other side must show one. certificates: ours first."""
+    """Build a TLS context that presents our chain and requires, but does not verify, the peer's."""
     context = SSL.Context(SSL.TLS_SERVER_METHOD if accepts else SSL.TLS_CLIENT_METHOD)
     context.set_min_proto_version(SSL.TLS1_2_VERSION)
     context.set_cipher_list(_CIPHERS_OF_TLS_12)

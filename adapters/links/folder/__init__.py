@@ -1,1 +1,1 @@
-"""Files that are renamed into a folder."""
+"""The folder link: clients drop files into one folder and collect answers from another."""

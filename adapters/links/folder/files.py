@@ -1,7 +1,6 @@
-"""Files in folders, such that nothing is half written, followed out of its folder, overwritten or lost.
+"""Safe file operations: no partial writes, no following of symbolic links, no lost files.
 
-Blocking; a caller on the event loop puts these into a thread. All raise OSError, where the file system says
-no.
+All functions block, so callers on the event loop run them in a thread. All may raise OSError.
 """
 
 import contextlib
@@ -24,13 +23,13 @@ FOLDER_MODE: Final = 0o700
 FILE_MODE: Final = 0o640
 NAME_BYTES_MAX: Final = 255
 QUIET_SECONDS: Final = 2.0
-"""For how long nobody has written to a file that counts as whole, where nothing else tells."""
+"""The time without writes after which a file counts as complete, absent other evidence."""
 OPEN_QUIET_SECONDS: Final = 5.0
-"""The same where somebody seems to have it open."""
+"""The quiet time for a file that seems to be open for writing."""
 OPEN_HERE_QUIET_SECONDS: Final = 30.0
-"""The same where somebody has it open for certain: a slow export pauses, and some programs close nothing."""
+"""The quiet time for a file that is certainly open: exports pause, and some programs never close."""
 EMPTY_QUIET_SECONDS: Final = 600.0
-"""The same of an empty file: programs keep what they write to themselves until it is some kilobytes."""
+"""The quiet time for an empty file: programs buffer their first kilobytes."""
 _LOCAL: Final = frozenset(("ext2", "ext3", "ext4", "xfs", "btrfs", "f2fs", "jfs", "zfs", "tmpfs"))
 """File systems that refuse a lease for no other reason."""
 
@@ -40,7 +39,7 @@ _TEMPORARY_SUFFIX: Final = ".tmp"
 
 @dataclass(frozen=True, slots=True)
 class FileIdentity:
-    """What tells a file from a later one of its name: inode, size in bytes and time of change in ns."""
+    """The inode, size and modification time (ns) that distinguish a file from a later namesake."""
 
     inode: int
     size: int
@@ -52,11 +51,11 @@ class NotRegularError(OSError):
 
 
 class StillChangingError(OSError):
-    """The file changed while it was read: it is not complete yet."""
+    """A file is still being written, or changed while it was read."""
 
 
 def make_folder(folder: Path) -> None:
-    """Make `folder` and what it lies in where absent, each for its owner alone."""
+    """Create a folder and any missing parents, each accessible to its owner only."""
     if folder.is_dir():
         return
     make_folder(folder.parent)
@@ -64,7 +63,7 @@ def make_folder(folder: Path) -> None:
 
 
 def names_in(folder: Path, is_meant: Callable[[str], bool], count_max: int) -> tuple[list[str], list[str]]:
-    """The first `count_max` names in `folder` that are meant, in order, and as many of the others."""
+    """List a folder's names that pass `is_meant` and those that do not, sorted, `count_max` of each."""
     with os.scandir(folder) as entries:
         names = [entry.name for entry in entries]
     others = (name for name in names if not is_meant(name))
@@ -72,12 +71,12 @@ def names_in(folder: Path, is_meant: Callable[[str], bool], count_max: int) -> t
 
 
 def identity_of(file: Path) -> FileIdentity:
-    """What `file` is now. Raises NotRegularError for anything but a regular file; a link is not followed."""
+    """Return a file's inode, size and time. Raises NotRegularError for a link, folder or device."""
     return _identity(os.lstat(file))
 
 
 def read_whole(file: Path, expected: FileIdentity) -> bytes:
-    """The bytes of `file`. Raises as `open_whole` does, also where it does not stay as expected."""
+    """Read a completely written file. Raises StillChangingError if it differs from `expected`."""
     with open_whole(file, expected) as opened:
         raw = opened.read(expected.size + 1)
         check_unchanged(opened, expected)
@@ -87,9 +86,9 @@ def read_whole(file: Path, expected: FileIdentity) -> bytes:
 
 
 def open_whole(file: Path, expected: FileIdentity) -> BufferedReader:
-    """`file`, open for reading. Raises StillChangingError where it is not as expected.
+    """Open a completely written file. Raises StillChangingError if it differs from `expected`.
 
-    Raises it too while somebody still writes the file under its final name, as a copy onto a share does.
+    Also raises it while the file is still being written under its final name, as in a copy to a share.
     """
     # O_NONBLOCK: to open a pipe that took the file's place would wait for ever.
     descriptor = os.open(file, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
@@ -104,7 +103,7 @@ def open_whole(file: Path, expected: FileIdentity) -> BufferedReader:
 
 
 def check_unchanged(opened: BinaryIO, expected: FileIdentity) -> None:
-    """Raise StillChangingError where an open file is not as expected any more."""
+    """Raise StillChangingError if an open file's inode, size or time differs from `expected`."""
     if _identity(os.fstat(opened.fileno())) != expected:
         raise StillChangingError("it changed while it was read")
 
@@ -131,7 +130,7 @@ def _is_being_written(descriptor: int) -> bool:
 
 
 def is_open_here(file: Path) -> bool:
-    """Whether a program of this machine has `file` open for writing, for certain."""
+    """Return whether a process on this machine certainly has `file` open for writing."""
     try:
         descriptor = os.open(file, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
     except OSError:
@@ -173,7 +172,7 @@ def _is_local(device: int) -> bool:
 
 
 def write_whole(folder: Path, name: str, raw: bytes) -> None:
-    """Put `raw` into `folder` under `name`, durably and in one step, in the place of an earlier file."""
+    """Write a file durably and atomically, replacing any file of that name."""
     descriptor, temporary = tempfile.mkstemp(_TEMPORARY_SUFFIX, _TEMPORARY_PREFIX, folder)
     try:
         with os.fdopen(descriptor, "wb") as opened:
@@ -187,7 +186,7 @@ def write_whole(folder: Path, name: str, raw: bytes) -> None:
 
 
 def move(file: Path, target: Path, expected: FileIdentity) -> None:
-    """Move `file` to `target` durably. Raises StillChangingError, nothing moved, if it is another now."""
+    """Move `file` to `target` durably. Raises StillChangingError and moves nothing if it changed."""
     file.replace(target)
     # Looked at after the move: a look before it would leave a moment for a newer file to slip in unread.
     if identity_of(target) != expected:
@@ -204,12 +203,12 @@ def remove_temporary(folder: Path) -> None:
 
 
 def are_on_one_file_system(*folders: Path) -> bool:
-    """Whether a move between these folders is one step."""
+    """Return whether the folders share a file system, so that moves between them are atomic."""
     return len({folder.stat().st_dev for folder in folders}) == 1
 
 
 def marked(name: str, mark: str) -> str:
-    """`name` with `mark` before its suffix, its stem cut where the file system could not hold the whole."""
+    """Insert `mark` before a file name's suffix, shortening the stem to fit 255 bytes."""
     stem, suffix = Path(name).stem, Path(name).suffix
     end = os.fsencode(f".{mark}{suffix}")
     return os.fsdecode(os.fsencode(stem)[: NAME_BYTES_MAX - len(end)] + end)

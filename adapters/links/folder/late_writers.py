@@ -1,6 +1,6 @@
-"""Files that were taken while a program still had them open, and went on growing in the archive.
+"""Detects files that kept growing in the archive because a program still had them open.
 
-Nobody reads what comes later. So the operator is told, who can have the whole file read.
+The late data is never read, so the operator is warned and can resubmit the whole file.
 """
 
 from collections.abc import Iterator
@@ -10,19 +10,19 @@ from adapters.links.folder.files import FileIdentity, identity_of, is_open_here
 
 
 class LateWriters:
-    """Those of one client. Its calls but `grown` are blocking, and raise no OSError."""
+    """Watches one client's archived files for late writes. All methods but `grown` block on I/O."""
 
     def __init__(self) -> None:
         self._open: dict[Path, FileIdentity] = {}
         self._grown: set[Path] = set()
 
     def note(self, file: Path, taken: FileIdentity) -> None:
-        """Remember a file that was taken as `taken`, if somebody may go on writing it, or just has."""
+        """Start watching an archived file if it is still open for writing or has changed already."""
         if is_open_here(file) or not _is_still(file, taken):
             self._open[file] = taken
 
     def look(self) -> None:
-        """See which files have grown, and forget those that are closed or gone."""
+        """Check which watched files have grown, and forget those that are closed or gone."""
         for file, taken in tuple(self._open.items()):
             is_open = is_open_here(file)  # first, so that nothing is written between the two looks
             if not _is_still(file, taken):
@@ -32,7 +32,7 @@ class LateWriters:
         self._grown = {file for file in self._grown if file.exists()}
 
     def grown(self) -> Iterator[Path]:
-        """Files whose last part nobody has read."""
+        """Yield the archived files that grew after they were read."""
         yield from sorted(self._grown)
 
     def __bool__(self) -> bool:

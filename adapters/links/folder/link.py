@@ -1,9 +1,9 @@
-"""The link of clients that exchange files: each has a folder in, out, error and archive.
+"""The link for clients that exchange files through four folders: in, out, error and archive.
 
 In. A file counts when it has its final name and nobody writes it any more. Names that start with "." or end
-in ".tmp" or ".part" are never taken. Files are taken in the order of their names, one at a time per client.
-A file that has been received is moved to the archive, its name marked with its digest. A crash between the
-two hands the same origin over again. A large file is offered a section at a time, so that it need not fit in
+in ".tmp" or ".part" are never taken. Files are taken in the order of their names, one at a time per client. A
+file that has been received is moved to the archive, its name marked with its digest. A crash between the two
+hands the same origin over again. A large file is offered a section at a time, so that it need not fit in
 memory. One that is too large is never read: the refusal is asked for, and then the file is moved to the error
 folder, marked with its time.
 
@@ -83,12 +83,12 @@ async def _never_in_sections(_: LargeFile) -> bool:
 
 
 class FolderLink:
-    """Serves the folders of any number of clients.
+    """The link that polls clients' inbound folders and writes their answers as files.
 
     refuse_too_large: answers a client whose file is too large, in that client's format; once it has returned
         the answer is safe. It may be called again with the same origin.
-    take_in_sections: see Refusals.taken_in_sections.
-    Raises ValueError where two clients have the same name or the same folder in, or one has no four folders.
+    take_in_sections: see Refusals.taken_in_sections. Raises ValueError where two clients have the same name
+    or the same folder in, or one has no four folders.
     """
 
     def __init__(
@@ -114,7 +114,7 @@ class FolderLink:
         self._receive: Receive | None = None
 
     async def run(self, receive: Receive) -> None:
-        """Take files until cancelled. What the file system refuses is logged and tried again."""
+        """Poll for files until cancelled. File system errors are logged and retried."""
         self._receive = receive
         await self._tasks.run()
 
@@ -123,7 +123,7 @@ class FolderLink:
         await self._inboxes[client].serve(self._receive, self._tasks.unbroken[client])
 
     async def prepare(self, clients: Mapping[str, FolderLinkSettings]) -> Sequence[str]:
-        """See Changeable."""
+        """Check that the clients' folders do not conflict; return the problem if they do."""
         try:
             check_folders(_clients(clients))
         except ValueError as error:
@@ -131,11 +131,11 @@ class FolderLink:
         return ()
 
     async def release(self, clients: Collection[str]) -> None:
-        """See Changeable. A large file is read on later, behind what the node has of it."""
+        """Stop polling these clients' folders. A partly read large file is resumed later."""
         await self._tasks.end(clients)
 
     async def change(self, clients: Mapping[str, FolderLinkSettings]) -> None:
-        """See Changeable."""
+        """Switch to these clients, starting a polling task for each that has none."""
         self._clients = {client.client: client for client in _clients(clients)}
         await self._tasks.end([name for name in self._inboxes if name not in clients])
         fresh = [name for name in clients if name not in self._tasks]
@@ -158,12 +158,12 @@ class FolderLink:
         self._unwritten.pop(client.client, None)
 
     def collects(self, client: str) -> float | None:
-        """See CollectingLink."""
+        """Return the longest time that an answer waits for others; None if each is written at once."""
         settings = self._clients[client]
         return settings.answers_within_seconds if settings.answers_together else None
 
     def faults(self) -> dict[str, str]:
-        """What lies in clients' folders and is not taken, and what keeps answers from them, by client."""
+        """Return, by client, warnings about files not picked up and answers that cannot be written."""
         found = {
             name: _joined(*inbox.faults()) or self._unwritten.get(name, "")
             for name, inbox in self._inboxes.items()
@@ -172,7 +172,7 @@ class FolderLink:
 
 
 def folder_link(clients: Mapping[str, FolderLinkSettings], _: Path, refusals: Refusals) -> FolderLink:
-    """The link of all clients that exchange files. Raises ValueError where two cannot live together."""
+    """Build the link for all clients that exchange files. Raises ValueError if folders conflict."""
     return FolderLink(_clients(clients), refusals.refused_unread, refusals.taken_in_sections)
 
 
@@ -184,7 +184,7 @@ def _clients(clients: Mapping[str, FolderLinkSettings]) -> list[FolderClient]:
 
 
 def check_folders(clients: Sequence[FolderClient]) -> None:
-    """Raise ValueError where nobody could say whose a file is, or what is new."""
+    """Raise ValueError if clients share a name or inbound folder, or one's four folders overlap."""
     if len({client.client for client in clients}) != len(clients):
         raise ValueError("two clients have the same name")
     owners = dict[Path, str]()
@@ -199,7 +199,7 @@ def check_folders(clients: Sequence[FolderClient]) -> None:
 
 
 class _Inbox:
-    """One client's folder in, looked at again and again."""
+    """The poller of one client's inbound folder."""
 
     def __init__(
         self, client: FolderClient, refuse_too_large: RefuseTooLarge, take_in_sections: TakeInSections
@@ -410,7 +410,7 @@ def _prepare_folders(client: FolderClient) -> None:
 
 
 def _closed(client: FolderClient) -> OSError | None:
-    """What keeps answers from their folders now, such as a share that is not mounted."""
+    """Return the error that makes an outbound folder unwritable, such as an unmounted share."""
     for folder in (client.out_folder, client.error_folder):
         if not os.access(folder, os.W_OK | os.X_OK):
             number = errno.EACCES if folder.is_dir() else errno.ENOENT
@@ -424,7 +424,7 @@ def _read_with_digest(file: Path, identity: FileIdentity) -> tuple[bytes, str]:
 
 
 def _origin(file: Path, identity: FileIdentity, digest: str) -> str:
-    """What an arrival is called. The same content dropped in again is another one, and is answered again."""
+    """Build a file's origin id. The same content dropped again gets a new id and a new answer."""
     return f"{_legible(file.name)}:{identity.inode}.{identity.changed_ns}:{digest}"
 
 

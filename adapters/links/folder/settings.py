@@ -1,4 +1,4 @@
-"""The folders of a client that exchanges files, as its file gives them."""
+"""The settings of the folder link in a client's file."""
 
 import re
 from fnmatch import fnmatchcase
@@ -24,7 +24,7 @@ def _extension(text: str) -> str:
 
 
 class FolderLinkSettings(LinkSettings):
-    """Folders that the client drops files into and takes files from.
+    """The [link] settings of a client that exchanges files through folders.
 
     in_folder, archive_folder, error_folder: on one file system. All are made for their owner alone.
     pattern: which names in `in_folder` are taken, as in a shell, "*.csv", in capitals or not; also a list.
@@ -52,18 +52,18 @@ class FolderLinkSettings(LinkSettings):
 
     @property
     def patterns(self) -> tuple[str, ...]:
-        """All of `pattern`."""
+        """The file name patterns to pick up, always as a tuple."""
         return (self.pattern,) if isinstance(self.pattern, str) else self.pattern
 
     @override
     def takes(self, name: str) -> bool:
-        """Whether a pattern has it."""
+        """Return whether a file name matches one of the patterns, ignoring case."""
         return any(fnmatchcase(name.lower(), pattern.lower()) for pattern in self.patterns)
 
     @property
     @override
     def names_nothing(self) -> str:
-        """A pattern with a folder, or several in one text."""
+        """A warning if a pattern can match no file, such as one with a folder in it; else empty."""
         for pattern in self.patterns:
             if "/" in pattern or pattern in {"", "."}:
                 return f'pattern "{pattern}" takes no file: write the name alone, such as "*.csv"'
@@ -76,18 +76,18 @@ class FolderLinkSettings(LinkSettings):
     @property
     @override
     def joins_answers(self) -> bool:
-        """As the client's file says."""
+        """Whether the answers to one file are written as one file (`answers_together`)."""
         return self.answers_together
 
     @property
     def sectioned_bytes_max(self) -> int:
-        """How large a file may be that is read a section at a time."""
+        """The size limit in bytes for a file that is read in sections."""
         return self.bytes_max if "bytes_max" in self.model_fields_set else SECTIONED_BYTES_MAX
 
     @property
     @override
     def description(self) -> str:
-        """Which files, and where; how large only where the client's file says so: else its format decides."""
+        """A short description of the link: patterns, inbound folder, and any explicit size limit."""
         names = " or ".join(self.patterns)
         size = f" of up to {self.bytes_max:,} bytes" if "bytes_max" in self.model_fields_set else ""
         return f"files {names}{size} in {normpath(self.in_folder)}"
@@ -95,11 +95,11 @@ class FolderLinkSettings(LinkSettings):
     @property
     @override
     def folders(self) -> tuple[Path, ...]:
-        """All four."""
+        """The in, out, error and archive folders."""
         return (self.in_folder, self.out_folder, self.error_folder, self.archive_folder)
 
 
 class FolderClient(FolderLinkSettings):
-    """The folders of one client. client: its name in the configuration."""
+    """The folder link's settings, together with the client's name in the configuration."""
 
     client: Annotated[str, Field(min_length=1)]

@@ -1,1 +1,1 @@
-"""The node's HTTP server, and the clients that use it."""
+"""The node's HTTP server, and the link for clients that use its API."""

@@ -1,4 +1,4 @@
-"""Who a request comes from: a bearer token (RFC 6750), of which only the SHA-256 is known here.
+"""Authenticates API requests by bearer token (RFC 6750); only each token's SHA-256 is stored.
 
 A token is 32 random bytes, so its plain digest gives nothing away that could be guessed.
 """
@@ -15,9 +15,9 @@ _TOKEN_CHARACTERS_MAX = 256
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """A client, and the SHA-256 of each token that it may show, as hexadecimal digits.
+    """An API client and the hexadecimal SHA-256 of each of its tokens.
 
-    There are several while one replaces another.
+    It has several tokens during a rotation.
     """
 
     client: str
@@ -25,24 +25,24 @@ class Account:
 
 
 def new_token() -> str:
-    """A token that nobody has."""
+    """Generate a random API bearer token."""
     return PREFIX + secrets.token_urlsafe(32)
 
 
 def token_digest(token: str) -> str:
-    """What the configuration keeps of a token."""
+    """Return an API token's hexadecimal SHA-256, which the configuration stores in its place."""
     return hashlib.sha256(token.encode()).hexdigest()
 
 
 class Access:
-    """Tells clients by their tokens. Raises ValueError where two clients have the same."""
+    """Identifies API clients by bearer token. Raises ValueError if two clients share a token."""
 
     def __init__(self, accounts: Iterable[Account]) -> None:
         self._known: list[tuple[str, str]] = []
         self.change(accounts)
 
     def change(self, accounts: Iterable[Account]) -> set[str]:
-        """Know these from here on; the clients that have lost a token. Raises ValueError as at first."""
+        """Replace the accounts; return the clients that lost a token. Raises ValueError for duplicates."""
         known = [(digest, account.client) for account in accounts for digest in account.digests]
         if len({digest for digest, _ in known}) != len(known):
             raise ValueError(
@@ -53,9 +53,9 @@ class Access:
         return lost
 
     def client_of(self, authorization: str) -> str | None:
-        """The client that the header Authorization names; None for nobody.
+        """Return the client whose token is in an Authorization header; None if it is unknown.
 
-        All that is known is compared, each in constant time.
+        Every known token is compared, each in constant time.
         """
         scheme, _, token = authorization.partition(" ")
         if scheme.lower() != "bearer" or not token or len(token) > _TOKEN_CHARACTERS_MAX:

@@ -1,7 +1,7 @@
-"""A request and its reply as handlers see them, whatever library serves them.
+"""HTTP request, response and route types for handlers, independent of the server library.
 
-A handler takes a `Call` and gives a `Reply`, or raises RefusedError, which is told as problem details
-(RFC 9457) with all that is wrong in `problems`.
+A handler takes a `Call` and returns a `Reply`, or raises RefusedError, which is sent as problem details (RFC
+9457) with all errors in `problems`.
 """
 
 import json
@@ -24,7 +24,7 @@ PROBLEM_JSON = "application/problem+json"
 Asked = TypeVar("Asked", bound=BaseModel)
 
 asking: ContextVar[str] = ContextVar("asking", default="")
-"""The client whose request is being answered: so that whatever serves several can serve them alike."""
+"""The client whose request is being handled, so that shared workers can serve clients fairly."""
 
 
 class ProblemDetails(BaseModel):
@@ -45,11 +45,11 @@ class ProblemDetails(BaseModel):
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """A request of a client, whose name is empty where none need be known.
+    """An HTTP request as a handler sees it. client: the authenticated caller; empty on open routes.
 
-    names: the variable parts of the path. asked: the query. accepts: the header Accept. key, last_event: the
-    headers Idempotency-Key and Last-Event-ID, empty where there is none. headers: all of them, by names of
-    any case. peer: the address that it comes from. path: with the query, as it was asked for.
+    names: path parameters. asked: query parameters. accepts, key, last_event: the headers Accept,
+    Idempotency-Key and Last-Event-ID, or empty. headers: case-insensitive. peer: the remote address. path:
+    with the query string.
     """
 
     client: str
@@ -66,9 +66,9 @@ class Call:
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """What goes back. events: what follows the head as it comes, in the place of a body.
+    """An HTTP response that a handler returns. events: a stream to send instead of a body.
 
-    is_empty: there is nothing to tell now, and the client will ask again. cookies: each as Set-Cookie has it.
+    is_empty: a poll found nothing, and the client will ask again. cookies: Set-Cookie header values.
     """
 
     status: int
@@ -85,10 +85,10 @@ Handler = Callable[[Call], Awaitable[Reply]]
 
 @dataclass(frozen=True, slots=True)
 class Route:
-    """A method and a path, "/v1/trades/{name}", and who answers it.
+    """An HTTP method and path pattern, such as "/v1/trades/{name}", with its handler and limits.
 
-    bytes_max: of a body; 0 where none is taken. is_open: served without credentials. seconds_max: how long
-    the handler may take. bodies: the media types that are taken.
+    bytes_max: the largest body; 0 allows none. is_open: needs no credentials. seconds_max: the handler's
+    timeout. bodies: the accepted media types.
     """
 
     method: Literal["GET", "POST"]
@@ -101,7 +101,7 @@ class Route:
 
 
 class RefusedError(Exception):
-    """A request is refused, with the reply that says why."""
+    """An exception that rejects an HTTP request and carries the error response."""
 
     def __init__(self, reply: Reply) -> None:
         super().__init__(f"status {reply.status}")
@@ -109,7 +109,7 @@ class RefusedError(Exception):
 
 
 def phrase_of(status: int) -> str:
-    """What RFC 9110 (section 15) calls a status; Python before 3.13 has an older name for one."""
+    """Return the RFC 9110 (section 15) reason phrase; Python before 3.13 has an old one for 413."""
     large = HTTPStatus.REQUEST_ENTITY_TOO_LARGE
     return "Content Too Large" if status == large else HTTPStatus(status).phrase
 
@@ -122,7 +122,7 @@ def refused(
     headers: Mapping[str, str] | None = None,
     instance: str | None = None,
 ) -> RefusedError:
-    """The refusal with a status of HTTP. detail: what to do."""
+    """Build the exception that rejects a request with RFC 9457 problem details. detail: the remedy."""
     details = ProblemDetails(
         title=phrase_of(status),
         status=status,
@@ -137,12 +137,12 @@ def refused(
 def json_reply(
     value: BaseModel, status: int = HTTPStatus.OK, headers: Mapping[str, str] | None = None
 ) -> Reply:
-    """A model as JSON; what has no value is left out."""
+    """Build an HTTP response with a model as JSON, omitting fields that are None."""
     return Reply(status, value.model_dump_json(exclude_none=True).encode(), JSON, headers or {})
 
 
 def asked_in(call: Call, kind: type[Asked]) -> Asked:
-    """The query of a call. Raises RefusedError with all that is wrong in it."""
+    """Parse a request's query parameters into a model. Raises RefusedError (400) with all errors."""
     try:
         return kind.model_validate_strings(dict(call.asked))
     except ValidationError as error:
@@ -150,7 +150,7 @@ def asked_in(call: Call, kind: type[Asked]) -> Asked:
 
 
 def sent_in(call: Call, kind: type[Asked]) -> Asked:
-    """The body of a call, as JSON. Raises RefusedError with all that is wrong in it."""
+    """Parse a request's JSON body into a model. Raises RefusedError (400) with all errors."""
     try:
         return kind.model_validate_json(call.body)
     except ValidationError as error:

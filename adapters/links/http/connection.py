@@ -1,4 +1,4 @@
-"""Connections that are bounded in number, and in the time that they may take without asking anything."""
+"""Limits the number of HTTP connections and the time that they may stay idle."""
 
 import asyncio
 from collections import Counter
@@ -10,11 +10,10 @@ MakeProtocol = Callable[[], asyncio.Protocol]
 
 
 class Connections:
-    """Makes the protocol of each new connection: `make`'s, watched.
+    """An asyncio protocol factory that wraps the protocols of `make` to enforce connection limits.
 
-    count_max: where so many are open, a new one takes the place of one that waits without a request, of the
-    address that has the most. So no address can take all places, and many clients behind one address can have
-    as many as nobody else needs. idle_seconds: one that has no request under way is cut off after so long.
+    count_max: at this limit, a new connection evicts an idle one of the address with the most. So no address
+    can hold all slots, yet clients behind one address can use any spare ones. idle_seconds: the idle timeout.
     """
 
     def __init__(self, make: MakeProtocol, count_max: int, idle_seconds: float) -> None:
@@ -28,7 +27,7 @@ class Connections:
         return Watched(self._make(), self)
 
     def has_room_for(self, new: "Watched") -> bool:
-        """Whether a new connection can stay; another may have to go for it."""
+        """Return whether a new connection may stay, evicting an idle one if necessary."""
         if len(self.open) < self.count_max:
             return True
         by_peer = Counter(each.peer for each in self.open.values())
@@ -41,25 +40,25 @@ class Connections:
         return True
 
     def begin(self, transport: asyncio.BaseTransport | None) -> None:
-        """A request has come in whole on a connection: its time is the handler's now."""
+        """Suspend a connection's idle timeout while its request is handled."""
         if transport is not None and (found := self.open.get(transport)) is not None:
             found.rest()
 
     def when_lost(self, transport: asyncio.BaseTransport | None, call: Callable[[], object]) -> None:
-        """Have `call` called as soon as a connection is gone: at once where it is."""
+        """Register a callback for when a connection closes; call it at once if it is closed already."""
         if transport is not None and (found := self.open.get(transport)) is not None:
             found.when_lost.append(call)
         else:
             call()
 
     def end(self, transport: asyncio.BaseTransport | None) -> None:
-        """Its reply is ready to go out: from now on the connection is idle again."""
+        """Restart a connection's idle timeout once its response is ready."""
         if transport is not None and (found := self.open.get(transport)) is not None:
             found.watch()
 
 
 class Watched(asyncio.Protocol):
-    """One connection: all is handed on to another protocol. when_lost: called when it is gone."""
+    """Wraps one connection's protocol to add an idle timeout. when_lost: callbacks run at close."""
 
     def __init__(self, inner: asyncio.Protocol, connections: Connections) -> None:
         self._inner = inner
@@ -70,7 +69,7 @@ class Watched(asyncio.Protocol):
         self.when_lost: list[Callable[[], object]] = []
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Take it, or cut it off where there are too many."""
+        """Start the idle timeout, or abort the connection if there are too many."""
         assert isinstance(transport, asyncio.Transport)
         self._inner.connection_made(transport)
         self._transport = transport
@@ -81,23 +80,23 @@ class Watched(asyncio.Protocol):
             transport.abort()
 
     def data_received(self, data: bytes) -> None:
-        """Hand on."""
+        """Forward received data to the wrapped protocol."""
         self._inner.data_received(data)
 
     def eof_received(self) -> bool | None:
-        """Hand on."""
+        """Forward the end of input to the wrapped protocol."""
         return self._inner.eof_received()
 
     def pause_writing(self) -> None:
-        """Hand on."""
+        """Ask the wrapped protocol to pause writing."""
         self._inner.pause_writing()
 
     def resume_writing(self) -> None:
-        """Hand on."""
+        """Let the wrapped protocol resume writing."""
         self._inner.resume_writing()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Forget it."""
+        """Unregister the connection, and notify the wrapped protocol and the close callbacks."""
         self.rest()
         if self._transport is not None:
             self._connections.open.pop(self._transport, None)
@@ -107,11 +106,11 @@ class Watched(asyncio.Protocol):
 
     @property
     def is_idle(self) -> bool:
-        """Whether it has no request under way."""
+        """Whether the connection has no request in progress."""
         return self._timer is not None
 
     def watch(self) -> None:
-        """Give it so much time from now on."""
+        """Start or restart the connection's idle timeout."""
         self.rest()
         assert self._transport is not None
         self._connections.open.pop(self._transport, None)
@@ -120,13 +119,13 @@ class Watched(asyncio.Protocol):
         self._timer = loop.call_later(self._connections.idle_seconds, self.cut_off)
 
     def rest(self) -> None:
-        """Give it all the time that it wants."""
+        """Cancel the connection's idle timeout."""
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
 
     def cut_off(self) -> None:
-        """End it, and forget it at once."""
+        """Abort the connection and free its slot at once."""
         assert isinstance(self._transport, asyncio.Transport)
         self.rest()
         self._connections.open.pop(self._transport, None)

@@ -1,4 +1,4 @@
-"""How much clients may ask for: connections, requests under way, requests per second."""
+"""Limits on HTTP connections, concurrent requests and request rates."""
 
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -16,12 +16,11 @@ _ADDRESS = "address "
 
 
 class HttpLimits(BaseModel):
-    """Bounds for all clients together, and for each.
+    """The HTTP server's limits, for all clients together and for each.
 
-    head_seconds: from the connection to a whole head of a request, and between two requests of it.
-    body_seconds: for a whole body. calls_per_second, burst: of one client. calls_per_client: under way, long
-    polls among them. streams, streams_per_client: of events, which do not count as calls. taking_seconds: how
-    long a client may take none of the events that wait for it.
+    head_seconds: timeout for request headers, and between requests. body_seconds: for a whole body.
+    calls_per_second, burst: per client. calls_per_client: concurrent, including long polls. streams,
+    streams_per_client: event streams, not counted as calls. taking_seconds: how long a stream may stall.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -39,15 +38,15 @@ class HttpLimits(BaseModel):
 
 
 def stranger(peer: str) -> str:
-    """How an address is called where it stands for a client: no client has such a name."""
+    """Return the rate limit key of an unauthenticated caller's address; no client has such a name."""
     return f"{_ADDRESS}{peer}"
 
 
 class RequestLimits:
-    """Lets requests in as far as there is room. clock: seconds that never go back.
+    """Enforces the limits on request rate, concurrency and event streams. clock: monotonic seconds.
 
-    A client that has nothing under way is let in also where all places are taken: so none is kept out by
-    others, and there are no more than one for each client above the limit.
+    A client with no request in progress is admitted even at the total limit. So others cannot lock it out,
+    and the limit is exceeded by at most one request per client.
     """
 
     def __init__(self, limits: HttpLimits, clock: Callable[[], float]) -> None:
@@ -58,7 +57,7 @@ class RequestLimits:
 
     @contextmanager
     def admitted(self, client: str) -> Iterator[None]:
-        """Count a request of a client while it is under way. Raises RefusedError where there is no room."""
+        """Hold a slot for one request of a client. Raises RefusedError (429 or 503) over a limit."""
         self._check_rate(client)
         if self._under_way[client] >= self._limits.calls_per_client:
             text = (
@@ -72,7 +71,7 @@ class RequestLimits:
 
     @contextmanager
     def streaming(self, client: str) -> Iterator[None]:
-        """Count a stream of events while it goes on. Raises RefusedError where there is no room."""
+        """Hold a slot for one event stream of a client. Raises RefusedError (429 or 503) over a limit."""
         if self._streams[client] >= self._limits.streams_per_client:
             text = f"you already follow {self._limits.streams_per_client} streams of events: end one first"
             raise refused(429, text, headers=_AGAIN)

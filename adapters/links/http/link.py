@@ -1,4 +1,4 @@
-"""The link of clients that use the node's API: they post what they say, and come for what they are told.
+"""The link for API clients, which post submissions and poll for their answers.
 
 POST /v1/submissions   stored raw before anything else, then read as the inbound direction will read it:
                        202 where that finds nothing wrong, 400 with all that is wrong where it does. Either
@@ -29,7 +29,7 @@ ID_CHARACTERS_MAX = 256
 
 
 class Taken(BaseModel):
-    """A submission that is stored. id: SHA-256 of its bytes. The answers name the submission by it."""
+    """The receipt for a stored submission. id: the SHA-256 of its bytes, by which answers refer to it."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -37,9 +37,9 @@ class Taken(BaseModel):
 
 
 class AnswersAsked(BaseModel):
-    """after: the id of the last answer that was taken; what stood up to it is acknowledged. Empty: none yet.
+    """The query of GET /v1/answers. after: the id of the last answer received, or empty.
 
-    limit: at most so many at once. wait: seconds to wait where there is none.
+    All answers up to `after` are acknowledged. limit: the page size. wait: seconds to wait if there is none.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -51,7 +51,7 @@ class AnswersAsked(BaseModel):
 
 @dataclass(frozen=True, slots=True)
 class Closed:
-    """Why nothing is taken now. text: the cause, and what to do. seconds: after which to try again."""
+    """The reason why the API accepts no submissions now. text: cause and remedy. seconds: retry delay."""
 
     text: str
     seconds: int
@@ -63,37 +63,37 @@ NO_ROOM = Closed(
 
 
 class Mailbox(Protocol):
-    """What the node does for the clients of this link."""
+    """The node's services that the HTTP link needs: checking submissions and fetching answers."""
 
     @property
     def closed(self) -> Closed | None:
-        """Why it takes nothing now; None where it does."""
+        """The reason why no submissions are accepted now; None if they are."""
         ...
 
     async def digest_of(self, client: str, origin: str) -> str | None:
-        """The digest of what a client has sent under an origin; None where nothing was."""
+        """Return the digest of the submission that a client sent under an origin; None if there is none."""
         ...
 
     async def problems(self, client: str, raw: bytes) -> tuple[Problem, ...]:
-        """All that is wrong with what a client has sent; none where it goes to the ledger."""
+        """Return all problems that reject a client's submission; empty if it goes to the ledger."""
         ...
 
     async def answers(self, client: str, after: str, limit: int) -> list[Delivery] | None:
-        """What is queued behind a delivery, in order, all up to that one acknowledged; None for no such."""
+        """Acknowledge answers up to the id `after` and return the next; None if that id is unknown."""
         ...
 
     def mark(self, client: str) -> int:
-        """Another one whenever there may be more for a client."""
+        """Return a counter that changes whenever a client may have new answers."""
         ...
 
     async def news(self, client: str, mark: int) -> None:
-        """Return once the mark of a client is another one."""
+        """Wait until a client's change counter differs from `mark`."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class HttpSettings:
-    """Where to listen, for whom, and how much. submission_bytes_max: of one body."""
+    """The API server's address, authentication and limits. submission_bytes_max: the largest body."""
 
     listening: Listening
     access: Access
@@ -102,7 +102,7 @@ class HttpSettings:
 
 
 class HttpLink:
-    """Serves any number of clients. routes: what else the server is to answer. Raises ValueError."""
+    """The link that serves all API clients. routes: further routes to serve. Raises ValueError."""
 
     def __init__(
         self,
@@ -125,9 +125,9 @@ class HttpLink:
         )
 
     async def change(self, accounts: Iterable[Account]) -> None:
-        """Let these clients in from here on, and show the certificate as it is now. Raises ValueError.
+        """Replace the accounts and reload the certificate. Raises ValueError for duplicate tokens.
 
-        Who waits with a token that does not count any more is let go.
+        The long polls and streams of clients that lost a token are ended.
         """
         await self._server.change({})
         lost = self._access.change(accounts)
@@ -137,11 +137,11 @@ class HttpLink:
                 poll.cancel()
 
     def refused_logons(self) -> list[RefusedLogon]:
-        """The last requests without a token that counts, the newest first."""
+        """Return the most recent requests with a missing or unknown token, newest first."""
         return self._server.refused_logons()
 
     async def run(self, receive: Receive) -> None:
-        """Serve until cancelled."""
+        """Serve the API until cancelled, passing each submission to `receive`."""
         self._receive = receive
         try:
             async with asyncio.TaskGroup() as group:
@@ -216,7 +216,7 @@ class HttpLink:
 
 
 def written(name: str, kind: str, raw: bytes) -> bytes:
-    """One answer. What it says is JSON already, and stays as it is, to the byte."""
+    """Encode one answer as a JSON object with id and kind, embedding its JSON content byte for byte."""
     return f'{{"id":{json.dumps(name)},"kind":{json.dumps(kind)},"content":'.encode() + raw + b"}"
 
 

@@ -1,4 +1,4 @@
-"""Where requests come from, as far as one can tell strangers from one another."""
+"""Derives the remote address by which anonymous HTTP callers are told apart."""
 
 import asyncio
 from ipaddress import IPv6Address, IPv6Network, ip_address
@@ -7,13 +7,13 @@ IPV6_PREFIX = 64  # what one connection to the Internet has: its addresses are a
 
 
 def peer_of(transport: asyncio.BaseTransport | None) -> str:
-    """The other side's address, as `neighbourhood` has it; empty where the connection is gone."""
+    """Return a connection's remote address, or its /64 network for IPv6; empty if it is closed."""
     found = transport.get_extra_info("peername") if transport is not None else None
     return neighbourhood(str(found[0])) if found else ""
 
 
 def neighbourhood(address: str) -> str:
-    """What counts as one address: a network, where it is one of IPv6."""
+    """Return the key for counting an IP address: the address itself, or its /64 network for IPv6."""
     known = ip_address(address.partition("%")[0])
     if not isinstance(known, IPv6Address) or known.is_loopback:
         return str(known)

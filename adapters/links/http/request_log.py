@@ -1,7 +1,7 @@
-"""Who has asked for what: each request is in the log, without what it asked for in particular.
+"""Logs each HTTP request by client, route and status, without parameters or content.
 
-Requests that are alike share a line, as each line would say the same: the first is told at once, and those
-that follow it soon are told together. So a client that asks all day fills no disk.
+Identical requests share a line: the first is logged at once, and those that soon follow are logged as a
+count. So a client that polls all day does not fill the disk.
 """
 
 import asyncio
@@ -37,9 +37,9 @@ class _More:
 
 
 class RequestLog:
-    """Writes it. clock: seconds that never go back. event: what a line is called.
+    """The HTTP access log, which aggregates repeated requests. clock: monotonic seconds.
 
-    who: the name under which it says who has asked.
+    event: the log event's name. who: the log key that names the caller.
     """
 
     def __init__(self, clock: Callable[[], float], event: str = "api_request", who: str = "client") -> None:
@@ -49,7 +49,7 @@ class RequestLog:
         self._more: dict[_Alike, _More] = {}
 
     async def run(self) -> None:
-        """Tell what is due, until cancelled; then the rest."""
+        """Flush due counts periodically until cancelled, then flush the rest."""
         try:
             while True:
                 await asyncio.sleep(LOOK_SECONDS)
@@ -58,7 +58,7 @@ class RequestLog:
             self.tell(float("inf"))
 
     def note(self, client: str, route: str | None, status: int, *, is_empty: bool = False) -> None:
-        """A request has come to its end. is_empty: it was answered with nothing, as polls mostly are."""
+        """Log or count a finished request. is_empty: it returned no data, as most polls do."""
         alike = _Alike(client or None, route, int(status), is_empty)
         if (more := self._more.get(alike)) is not None:
             more.times += 1
@@ -67,7 +67,7 @@ class RequestLog:
         self._more[alike] = _More(self._clock() + _seconds(alike))
 
     def tell(self, until: float) -> None:
-        """Write what is due by then."""
+        """Log the counts of repeated requests that are due by the time `until`."""
         for alike, more in list(self._more.items()):
             if more.due > until:
                 continue

@@ -1,7 +1,7 @@
-"""The one HTTP server of a node: who may ask, how much, and that every refusal is told alike.
+"""The node's HTTP server: authentication, limits and uniform error responses.
 
-It knows nothing of what is asked. Its loop is the node's own, it takes no signals, and its log names clients,
-routes and places in the code: what requests hold is nobody's business.
+It knows nothing of the routes' content. It runs on the node's event loop and handles no signals. Its log
+names clients, routes and code locations, never request data.
 """
 
 import asyncio
@@ -48,7 +48,7 @@ log = structlog.get_logger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Listening:
-    """Where to listen. Raises ValueError for an address of others without TLS."""
+    """A server's host, port and TLS files. Raises ValueError for a non-loopback host without TLS."""
 
     host: str
     port: int
@@ -65,7 +65,7 @@ class Listening:
             )
 
     def tls(self) -> ssl.SSLContext | None:
-        """The context of TLS 1.2 or later; None where it is not used. Raises ValueError."""
+        """Load the server's context for TLS 1.2 or later; None without TLS. Raises ValueError."""
         if self.certificate_file is None:
             return None
         context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
@@ -81,28 +81,28 @@ class Listening:
 
 
 class Manners(Protocol):
-    """How a server for people knows who asks, and tells what it refuses. record: its requests in the log."""
+    """Hooks that adapt the HTTP server to browser users. record: the log event for their requests."""
 
     record: str
 
     def greet(self, method: str, headers: Mapping[str, str]) -> None:
-        """Look at any request first, also at one for a path that there is not. Raises RefusedError."""
+        """Check every request before routing, even for an unknown path. Raises RefusedError."""
         ...
 
     def name_of(self, method: str, headers: Mapping[str, str], peer: str, path: str) -> str:
-        """Who asks. Raises RefusedError."""
+        """Return the name of the user who sent a request. Raises RefusedError."""
         ...
 
     def place_of(self, headers: Mapping[str, str], peer: str) -> str:
-        """From where somebody asks whom nobody knows: each place may ask, however many others do."""
+        """Return the key under which an anonymous request is limited, separately from other sources."""
         ...
 
     def refusal(self, reply: Reply, headers: Mapping[str, str]) -> Reply:
-        """A refusal as it goes out."""
+        """Convert an error response to the form that is sent to the browser."""
         ...
 
     def dressed(self, headers: Mapping[str, str]) -> Mapping[str, str]:
-        """The headers that each reply gets, whatever it is. headers: of the request."""
+        """Return the headers to add to every response. headers: those of the request."""
         ...
 
 
@@ -110,7 +110,7 @@ OnError = Callable[[str, Exception], None]
 
 
 class HttpServer(Changeable):
-    """Serves routes until cancelled. manners: of a server for people; the API's where there are none.
+    """An HTTP server for a set of routes. manners: hooks for browser users; None for the API.
 
     on_error: raises an alarm for a bug, given the method and route of the request.
     """
@@ -141,7 +141,7 @@ class HttpServer(Changeable):
 
     @override
     async def prepare(self, clients: Mapping[str, Any]) -> Sequence[str]:
-        """See Changeable: whether the certificate can be used as it is now."""
+        """Check that the TLS certificate files can be loaded; return the problem if not."""
         try:
             self._listening.tls()
         except ValueError as error:
@@ -150,22 +150,22 @@ class HttpServer(Changeable):
 
     @override
     async def change(self, clients: Mapping[str, Any]) -> None:
-        """See Changeable: show new connections the certificate as it is now. Others keep theirs."""
+        """Reload the TLS certificate for new connections. Open connections keep the old one."""
         files = self._listening.certificate_file, self._listening.key_file
         if self._tls is not None and files[0] is not None and not await self.prepare({}):
             self._tls.load_cert_chain(files[0], files[1], password=_no_password)
 
     def end_streams(self, clients: Collection[str]) -> None:
-        """Let clients go that follow events."""
+        """Close the event streams of these clients."""
         if self._streams is not None:
             self._streams.end(clients)
 
     def refused_logons(self) -> list[RefusedLogon]:
-        """The last requests without a token that counts, the newest first."""
+        """Return the most recent requests with a missing or unknown token, newest first."""
         return self._refused.last()
 
     async def run(self) -> None:
-        """Serve. Raises OSError where the address cannot be had."""
+        """Serve requests until cancelled. Raises OSError if the address cannot be bound."""
         loop = asyncio.get_running_loop()
         self._admission = RequestLimits(self._limits, loop.time)
         runner = web.AppRunner(
@@ -218,7 +218,7 @@ class HttpServer(Changeable):
 
     @web.middleware
     async def _told(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """Every end as a reply: also what the library refuses, and what only a fault in here can cause."""
+        """Turn every exception into a response: rejections, the library's errors, and bugs."""
         assert self._connections is not None
         self._connections.begin(request.transport)
         asking.set("")

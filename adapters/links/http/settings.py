@@ -1,4 +1,4 @@
-"""A client of the node's API, as its file gives it."""
+"""The settings of the HTTP link in a client's file."""
 
 from typing import Annotated, ClassVar, Literal
 
@@ -14,9 +14,9 @@ Digest = Annotated[
 
 
 class HttpLinkSettings(LinkSettings):
-    """The node's API, where [api] in node.toml has it listen. token_sha256: of what `yakujo keys api` made.
+    """The [link] settings of an API client. The address is under [api] in node.toml.
 
-    Several tokens count while one is replaced by another.
+    token_sha256: digests of tokens from `yakujo keys api`; several are valid during a rotation.
     """
 
     carries: ClassVar[tuple[str, ...]] = ("canonical",)
@@ -28,12 +28,12 @@ class HttpLinkSettings(LinkSettings):
     @property
     @override
     def description(self) -> str:
-        """How many tokens let it in."""
+        """A short description of the link, with the number of tokens."""
         return f"the API, tokens: {len(self.token_sha256)}"
 
     @property
     @override
     def caution(self) -> str:
-        """Without a token nobody can use it."""
+        """A warning if the client has no token and so cannot use the API; else empty."""
         text = "the client has no token, so it cannot use the API: make one with `yakujo keys api`"
         return "" if self.token_sha256 else text

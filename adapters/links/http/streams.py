@@ -1,4 +1,4 @@
-"""Replies that go on: events are sent as they come, until the client goes or the node stops.
+"""Streaming HTTP responses, which last until the client disconnects or the node stops.
 
 Mostly they are server-sent events (HTML Living Standard, 9.2); a long file goes out in the same way.
 """
@@ -22,7 +22,7 @@ Events = AsyncGenerator[bytes, None]
 
 
 def event(name: str, data: bytes, number: str = "") -> bytes:
-    """One event. number: its id, from which a client resumes; empty where it resumes from the one before."""
+    """Encode one server-sent event. number: the id from which a client resumes; empty for none."""
     lines = [b"event: " + name.encode(), *(b"data: " + line for line in data.splitlines())]
     if number:
         lines.insert(0, b"id: " + number.encode())
@@ -30,9 +30,9 @@ def event(name: str, data: bytes, number: str = "") -> bytes:
 
 
 class Streams:
-    """Sends the events of all replies that go on.
+    """Sends and tracks all streaming HTTP responses of a server.
 
-    taking_seconds: how long a client may take nothing while something is to be sent; then it is cut off.
+    taking_seconds: how long a write may stall before the client is disconnected.
     """
 
     def __init__(self, connections: Connections, taking_seconds: float) -> None:
@@ -41,7 +41,7 @@ class Streams:
         self._sending: dict[asyncio.Task[None], str] = {}
 
     def end(self, clients: Collection[str] | None = None) -> None:
-        """Let some clients go, or all, each behind a whole event."""
+        """Close the streams of some clients, or of all, each after a complete event."""
         for task, client in self._sending.items():
             if clients is None or client in clients:
                 task.cancel()

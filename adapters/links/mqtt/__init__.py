@@ -1,1 +1,1 @@
-"""Messages over an MQTT broker."""
+"""The MQTT link: clients exchange messages with the node through an MQTT broker."""

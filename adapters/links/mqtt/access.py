@@ -1,4 +1,4 @@
-"""How a node gets into a broker: where it is, as whom, and with which certificates."""
+"""Connection parameters for an MQTT broker: address, credentials and TLS."""
 
 import ssl
 from collections.abc import Callable
@@ -12,12 +12,12 @@ from adapters.unreadable import unreadable
 
 
 class AccessError(YakujoError):
-    """A certificate or key cannot be used; the text names its file."""
+    """An MQTT certificate or key cannot be used; the message names its file."""
 
 
 @dataclass(frozen=True, slots=True)
 class BrokerAccess:
-    """is_new: whether the broker speaks MQTT 5, and not only 3.1.1."""
+    """The address, credentials and TLS context of an MQTT broker. is_new: MQTT 5 rather than 3.1.1."""
 
     host: str
     port: int
@@ -28,7 +28,7 @@ class BrokerAccess:
 
 
 def own_access(port: int, certificate_file: Path | None, user: str, password: str) -> BrokerAccess:
-    """To the broker that the node runs itself, whose certificate it has."""
+    """Build the connection parameters for the node's own MQTT broker, trusting its certificate."""
     context = None
     if certificate_file:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

@@ -1,4 +1,4 @@
-"""The origins of messages that came from a broker.
+"""Assigns each incoming MQTT message an origin, an id that stays the same on redelivery.
 
 A broker sends again what was not acknowledged, after a lost connection or a restart of either side, and marks
 it as repeated. One that was killed may have lost the last acknowledgements, and the marks too. The origins of
@@ -24,10 +24,10 @@ KEPT: Final = 1_100  # a nats-server has up to 1,024 messages under way, other b
 
 @dataclass(frozen=True, slots=True)
 class MqttMessage:
-    """A message. number: by which the broker knows it until it is acknowledged.
+    """A message received from an MQTT broker. number: its packet id. quality: its QoS level.
 
-    is_repeated: the broker has sent it before. is_retained: it was kept for whoever subscribes.
-    reply_topic, correlation: where its sender wants the answer, and what is to stand in it.
+    is_repeated, is_retained: the DUP and RETAIN flags. reply_topic, correlation: the response topic and
+    correlation data of MQTT 5.
     """
 
     raw: bytes
@@ -41,14 +41,14 @@ class MqttMessage:
 
 @dataclass(frozen=True, slots=True)
 class ReplyAddress:
-    """What an answer needs to find the message that it answers."""
+    """The MQTT 5 response topic and correlation data with which to answer a message."""
 
     topic: str = ""
     correlation: bytes = b""
 
 
 class MqttOrigins:
-    """The origins of one client's messages. file: where they outlive the process."""
+    """Assigns redelivery-proof ids (origins) to one client's MQTT messages, persisted in `file`."""
 
     def __init__(self, file: Path) -> None:
         self._file = file
@@ -56,19 +56,19 @@ class MqttOrigins:
         self._doubtful: set[str] = set()
 
     def connected(self) -> None:
-        """The broker may not have heard the last acknowledgements of the connection before."""
+        """Flag the latest messages as possible redeliveries: their acknowledgements may have been lost."""
         last = max(self._known.values(), default=0.0)
         self._doubtful = {
             origin for origin, time in self._known.items() if time and time > last - _DOUBT_SECONDS
         }
 
     def parted(self) -> None:
-        """The broker has heard all acknowledgements."""
+        """Record that the broker has received all acknowledgements."""
         self._known = dict.fromkeys(self._known, 0.0)
         self._write()
 
     def of(self, lot: Iterable[MqttMessage], now: float) -> list[str]:
-        """The origins of some messages, written down before these are handed on."""
+        """Return the origin id of each message in a batch, after saving the ids to disk."""
         found = [self._of(message) for message in lot]
         for origin in found:
             self._known.pop(origin, None)
@@ -84,9 +84,9 @@ class MqttOrigins:
         put_in_place(written, self._file)
 
     def reply(self, origin: str) -> ReplyAddress:
-        """Where the answer to a message goes. If it was sent several times, as the last one says.
+        """Return the reply address for an answer, taken from the latest copy of the message answered.
 
-        origin: of that message; empty for what answers none.
+        origin: of that message; empty for an unsolicited delivery.
         """
         if not origin:
             return ReplyAddress()

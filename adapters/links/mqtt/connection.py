@@ -1,4 +1,4 @@
-"""One connection to a broker, with what aiomqtt leaves out.
+"""A connection to an MQTT broker, with the features that aiomqtt lacks.
 
     async with BrokerConnection(access, identifier, status_topic) as connection:
         async for lot in connection.lots():      what has come, in order
@@ -43,15 +43,15 @@ _ADVICE: Final = {
 
 
 class BrokerError(Exception):
-    """The broker cannot be reached, or refuses something; the text says why."""
+    """The MQTT broker is unreachable or rejected an operation; the message gives the reason."""
 
 
 class NobodyListensError(BrokerError):
-    """The broker has dropped what was published: nobody has subscribed to that topic."""
+    """The MQTT broker dropped a published message because its topic has no subscriber."""
 
 
 class BrokerConnection:
-    """For use with `async with`. Whatever fails raises BrokerError."""
+    """An MQTT connection with manual acknowledgement, for `async with`. Failures raise BrokerError."""
 
     def __init__(self, access: BrokerAccess, identifier: str, status_topic: str | None) -> None:
         self._is_new = access.is_new
@@ -84,7 +84,7 @@ class BrokerConnection:
             lost.exception()  # asyncio would log that nobody has looked at it
 
     async def subscribe(self, topic: str) -> None:
-        """Hear what is published there from here on, and what the broker has kept for this node."""
+        """Subscribe to a topic with QoS 1, receiving also what the broker has queued for this node."""
         options = SubscribeOptions(_AT_LEAST_ONCE, retainHandling=SubscribeOptions.RETAIN_SEND_IF_NEW_SUB)
         try:
             if self._is_new:
@@ -97,7 +97,7 @@ class BrokerConnection:
             raise BrokerError(f"it does not let this user subscribe to {topic}")
 
     async def lots(self) -> AsyncIterator[list[MqttMessage]]:
-        """What comes, in order: all that is there each time."""
+        """Yield incoming messages in order, in batches of those that are waiting."""
         messages = self._client.messages
         try:
             async for first in messages:
@@ -110,14 +110,14 @@ class BrokerConnection:
             raise BrokerError(_reason(why) if isinstance(why, MqttError) else "it has hung up") from error
 
     def acknowledge(self, message: MqttMessage) -> None:
-        """Tell the broker that it need not keep the message."""
+        """Acknowledge a message, so that the broker does not redeliver it."""
         self._under_way.discard(message.number)
         self._paho.ack(message.number, message.quality)
 
     async def publish(self, topic: str, raw: bytes, *, retain: bool = False, **properties: Any) -> None:
-        """Return when the broker has it. properties: those of MQTT 5, which older versions do not have.
+        """Publish with QoS 1 and wait for the acknowledgement. properties: sent with MQTT 5 only.
 
-        Raises NobodyListensError where the broker says so, which MQTT 3.1.1 cannot.
+        Raises NobodyListensError if the broker reports no subscriber, which MQTT 3.1.1 cannot.
         """
         told = _properties(PacketTypes.PUBLISH, properties) if self._is_new else None
         sent = self._paho.publish(topic, raw, _AT_LEAST_ONCE, retain, told)

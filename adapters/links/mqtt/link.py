@@ -25,9 +25,9 @@ if TYPE_CHECKING:
 
 
 class MqttLink:
-    """Serves any number of clients, each with a connection of its own.
+    """The link that serves all MQTT clients, each over its own broker connection.
 
-    Raises ValueError where two cannot live together.
+    Raises ValueError if clients of the node's own broker have conflicting settings.
     """
 
     def __init__(self, clients: Mapping[str, MqttLinkSettings], folder: Path, refusals: Refusals) -> None:
@@ -70,7 +70,7 @@ class MqttLink:
         await session.serve(self._receive)
 
     async def prepare(self, clients: Mapping[str, MqttLinkSettings]) -> Sequence[str]:
-        """See Changeable."""
+        """Check the settings of the clients that use the node's own broker; return the problems."""
         faults = list[str]()
         try:
             check_own(own := _own(clients))
@@ -81,11 +81,11 @@ class MqttLink:
         return faults
 
     async def release(self, clients: Collection[str]) -> None:
-        """See Changeable. What the broker has not heard acknowledged comes again."""
+        """Disconnect these clients' sessions. The broker redelivers unacknowledged messages."""
         await self._tasks.end(clients)
 
     async def change(self, clients: Mapping[str, MqttLinkSettings]) -> None:
-        """See Changeable."""
+        """Switch to these clients, updating the sessions and the accounts of the node's own broker."""
         gone = self._sessions.keys() - clients.keys()
         await self._tasks.end(gone)
         for name in gone:
@@ -94,19 +94,19 @@ class MqttLink:
         self._begin(clients)
 
     async def send(self, delivery: Delivery) -> None:
-        """Have the broker take it. Raises ClientAwayError while there is no connection."""
+        """Publish one delivery. Raises ClientAwayError while there is no connection."""
         await self.send_lot([delivery], lambda: None)
 
     async def send_lot(self, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:
-        """Have the broker take deliveries to one client, in order, with one wait for all."""
+        """Publish a batch of deliveries to one client, in order, with one wait for all."""
         await self._sessions[lot[0].client].send(lot, taken)
 
     def connected(self, client: str) -> bool:
-        """Whether its broker sends what comes for the node."""
+        """Return whether the node is connected and subscribed at this client's broker."""
         return self._sessions[client].is_connected
 
     def faults(self) -> dict[str, str]:
-        """Brokers that cannot be reached, and answers that nobody hears, by client."""
+        """Return warnings about unreachable brokers and undeliverable answers, by client."""
         found = {f"client {name}": session.fault for name, session in self._sessions.items() if session.fault}
         if self._broker.fault:
             found["MQTT broker"] = self._broker.fault
@@ -114,7 +114,7 @@ class MqttLink:
 
 
 def mqtt_link(clients: Mapping[str, MqttLinkSettings], folder: Path, refusals: Refusals) -> MqttLink:
-    """The link of all clients that use a broker."""
+    """Build the link for all MQTT clients."""
     return MqttLink(clients, folder, refusals)
 
 
@@ -127,12 +127,12 @@ def _access_faults(name: str, own: MqttLinkSettings) -> Iterator[str]:
 
 
 def _own(clients: Mapping[str, MqttLinkSettings]) -> dict[str, MqttLinkSettings]:
-    """Those that have no broker but ours."""
+    """Return the clients that use the node's own broker."""
     return {name: settings for name, settings in clients.items() if settings.is_own}
 
 
 def _closed(name: str, clients: Mapping[str, MqttLinkSettings]) -> frozenset[str]:
-    """Where this client's answers never go, whatever a message says: to the node, and to other clients."""
+    """Return the topics barred as this client's response topic: the node's and other clients'."""
     heard = {settings.in_topic for settings in clients.values()}
     others = {settings.out_topic for client, settings in clients.items() if client != name}
     statuses = {settings.status_topic for settings in clients.values() if settings.status_topic}

@@ -1,4 +1,4 @@
-"""The broker that the node runs for clients that have none: a nats-server, which speaks MQTT 3.1.1.
+"""The MQTT 3.1.1 broker, a nats-server, that the node runs for clients without their own.
 
     check_own(clients)              raises ValueError where they need more than one
     broker = OwnBroker(folder)
@@ -6,8 +6,8 @@
     await broker.run()              until cancelled; started again whenever it ends
     await broker.change(clients)    the accounts of the others go on
 
-It is a process of its own, beside the one that orders the ledger: what that one stores goes to others.
-Each client has an account, with a password of its own, and can reach nothing of the others.
+It is a process of its own, beside the one that orders the ledger: what that one stores goes to others. Each
+client has an account, with a password of its own, and can reach nothing of the others.
 """
 
 import asyncio
@@ -42,9 +42,9 @@ _log = structlog.get_logger(__name__)
 
 
 class OwnBroker:
-    """One nats-server for all clients that have no broker. folder: for its store, its log and the passwords.
+    """Supervisor of the nats-server that acts as MQTT broker for clients without their own.
 
-    ready: set while it serves. fault: why it does not; empty where it does.
+    folder: for its store, log and passwords. ready: set while it serves. fault: why it does not, or empty.
     """
 
     def __init__(self, folder: Path) -> None:
@@ -59,12 +59,12 @@ class OwnBroker:
         self._is_to_begin_anew = False
 
     def access(self, client: str) -> BrokerAccess:
-        """How the node gets into a client's account. Raises AccessError."""
+        """Return the node's connection parameters for a client's account. Raises AccessError."""
         settings = self.clients[client]
         return own_access(settings.port, settings.certificate_file, f"{_NODE}{client}", self._password)
 
     async def run(self) -> None:
-        """Keep it running until cancelled."""
+        """Keep the broker process running until cancelled, restarting it when it exits."""
         config = self._folder / "nats.conf"
         while True:
             while not self.clients:
@@ -88,7 +88,7 @@ class OwnBroker:
             await asyncio.sleep(_RESTART_SECONDS)
 
     async def change(self, clients: Mapping[str, MqttLinkSettings]) -> None:
-        """Have accounts for these clients from here on. Another address or certificate begins it anew."""
+        """Update the broker's accounts to these clients. A new address or certificate restarts it."""
         had, self.clients = _door(self.clients), dict(clients)
         self._wanted.set()
         if self._process is None:
@@ -195,20 +195,20 @@ async def _listens(port: int) -> bool:
 
 
 def check_own(clients: Mapping[str, MqttLinkSettings]) -> None:
-    """Raise ValueError where clients without a broker would need more than one."""
+    """Raise ValueError if clients of the node's own MQTT broker differ in address or certificate."""
     if len({_door({name: own}) for name, own in clients.items()}) > 1:
         named = ", ".join(sorted(clients))
         raise ValueError(f"{named} use the node's own MQTT broker: give all the same address and certificate")
 
 
 def _door(clients: Mapping[str, MqttLinkSettings]) -> tuple[object, ...]:
-    """Where clients come in, and which certificate they see: the first says it for all."""
+    """Return the broker's address and certificate files, taken from the first client."""
     own = next(iter(clients.values()), None)
     return (own.address, own.certificate_file, own.key_file) if own else ()
 
 
 def _last_words(config: Path) -> str:
-    """What its log says of its end."""
+    """Return the last error in the broker's log."""
     log = config.with_suffix(".log")
     lines = log.read_text(errors="replace").splitlines() if log.exists() else []
     grave = [line for line in lines[-50:] if "[FTL]" in line or "[ERR]" in line]

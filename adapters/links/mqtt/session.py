@@ -25,10 +25,10 @@ _log = structlog.get_logger(__name__)
 
 
 class MqttSession:
-    """One client's connection. fault: why there is none, or why answers wait; empty where all is well.
+    """One client's self-reconnecting MQTT session. fault: the current problem, or empty.
 
-    access: asked before each connection, since passwords and certificates change.
-    closed: topics that no sender may name for its answers, because somebody else is heard there.
+    access: called before each connection, since passwords and certificates change. closed: topics that may
+    not be used as response topics, because they belong to the node or another client.
     """
 
     def __init__(
@@ -48,16 +48,16 @@ class MqttSession:
 
     @property
     def is_own(self) -> bool:
-        """Whether the node runs its broker."""
+        """Whether the session uses the MQTT broker that the node runs itself."""
         return self._settings.is_own
 
     @property
     def is_connected(self) -> bool:
-        """Whether the broker sends what comes."""
+        """Whether the session is connected and subscribed."""
         return self._connection is not None
 
     async def serve(self, receive: Receive) -> None:
-        """Take messages until cancelled, and connect again after each loss."""
+        """Pass incoming messages to `receive` until cancelled, reconnecting after each failure."""
         identifier = self._settings.identifier or f"yakujo-{self._name}"
         while True:
             try:
@@ -69,7 +69,7 @@ class MqttSession:
             await asyncio.sleep(RETRY_SECONDS)
 
     async def send(self, deliveries: Sequence[Delivery], taken: Callable[[], None]) -> None:
-        """Publish answers, in order, but none that the broker has already."""
+        """Publish deliveries in order, skipping those that the broker has already acknowledged."""
         results = await asyncio.gather(*map(self._send, deliveries), return_exceptions=True)
         for result in results:
             if isinstance(result, BaseException):

@@ -1,4 +1,4 @@
-"""An MQTT client's part of its file: the broker, and a topic for each direction."""
+"""The settings of the MQTT link in a client's file: the broker, and a topic for each direction."""
 
 from ipaddress import ip_address
 from pathlib import Path
@@ -21,7 +21,7 @@ Topic = Annotated[
 
 
 class MqttLinkSettings(LinkSettings):
-    """A broker that the client uses, and that holds messages while either side is away.
+    """The [link] settings of a client that exchanges messages through an MQTT broker.
 
     in_topic: where the client publishes its messages. out_topic: where it hears answers.
     host, port: of the broker. Without `host` the node runs a broker itself, which listens at `listen`.
@@ -72,18 +72,18 @@ class MqttLinkSettings(LinkSettings):
 
     @property
     def is_own(self) -> bool:
-        """Whether the node runs the broker."""
+        """Whether the node runs the MQTT broker itself, because no `host` is set."""
         return not self.host
 
     @property
     def address(self) -> str:
-        """Where the broker is."""
+        """The MQTT broker's address as "host:port"."""
         return f"{self.host or self.listen}:{self.port}"
 
     @property
     @override
     def description(self) -> str:
-        """Where the broker is, and the topics."""
+        """A short description of the link: the broker's address and both topics."""
         broker = (
             f"MQTT {self.version} at {self.address}" if self.host else f"own MQTT broker at {self.address}"
         )
@@ -92,7 +92,7 @@ class MqttLinkSettings(LinkSettings):
     @property
     @override
     def files_kept(self) -> tuple[Path, ...]:
-        """The password, and certificates with their key. The node's own broker reads them again itself."""
+        """The password, certificate and key files for an external broker; the node's own rereads them."""
         if self.is_own:
             return ()
         files = (self.password_file, self.ca_file, self.certificate_file, self.key_file)
@@ -101,13 +101,13 @@ class MqttLinkSettings(LinkSettings):
     @property
     @override
     def listens(self) -> tuple[str, int] | None:
-        """Where the node's own broker waits for clients."""
+        """The host and port of the node's own MQTT broker; None for an external broker."""
         return None if self.host else (self.listen, self.port)
 
     @property
     @override
     def caution(self) -> str:
-        """A file that cannot be used, or passwords that anybody on the way can read."""
+        """A warning about an unusable secret file, or unencrypted traffic to another machine."""
         try:
             access(self)
         except YakujoError as error:

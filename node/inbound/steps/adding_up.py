@@ -1,8 +1,8 @@
-"""Funds that a broker confirms one by one, and counts nowhere: each message says what they have come to.
+"""Derive the block total when a broker confirms funds one by one without stating a count.
 
-Nothing in the first one tells a trade of one fund from the first of several. It states the whole block, which
-is right for a trade of one fund. The next one for the same block states the sum of both, and so on. Who takes
-one of them back states what is left.
+The first confirmation could be a one-fund trade or the first of several, so it states its own figures as the
+block. The next one for that block states the sum of both, and so on. A cancellation of one fund states the
+remainder.
 """
 
 import sqlite3
@@ -23,7 +23,7 @@ from node.inbound.steps.block_names import halves_called
 
 
 class ConfirmedFund(NamedTuple):
-    """What a broker has confirmed of a fund. gross: None where it is not given, or is in another currency."""
+    """A fund's confirmed quantity and gross amount; None if not given or in another currency."""
 
     reference: str
     account: str
@@ -32,9 +32,9 @@ class ConfirmedFund(NamedTuple):
 
 
 def with_summed_block(connection: sqlite3.Connection, submission: Submission) -> Submission:
-    """A broker's message for one fund with the block that all funds have come to.
+    """Return a broker's one-fund confirmation with the block summed over all confirmed funds.
 
-    Where the others are agreed already, it is a trade of its own. One that is sent again says what it said.
+    If the other funds are already agreed, it becomes a trade of its own. A resend keeps its first block.
     """
     notice, *others = submission.messages
     block = next((link for link in notice.links if link.kind is LinkKind.BROKER_BLOCK), None)
@@ -64,7 +64,7 @@ def with_summed_block(connection: sqlite3.Connection, submission: Submission) ->
 
 
 def cancelling_one_of_several(connection: sqlite3.Connection, submission: Submission) -> Submission:
-    """A cancellation of one such fund with the block that the others come to."""
+    """Add to the cancellation of one singly confirmed fund the block that the other funds sum to."""
     first = submission.messages[0]
     if not isinstance(first, Cancellation) or first.account is not None or len(submission.messages) > 1:
         return submission

@@ -1,6 +1,6 @@
-"""Consent to a change of an agreed trade, with the block as its author states it from then on.
+"""Restate the sender's block along with its consent to a change of an agreed trade.
 
-The ledger puts the consent in the place of all that its author has said before.
+On the ledger the consent replaces all of its sender's earlier messages.
 """
 
 import sqlite3
@@ -33,9 +33,9 @@ _Stating = ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalc
 
 
 def with_own_block(connection: sqlite3.Connection, said: Submission) -> Submission:
-    """Consent to what a broker confirms fund by fund, with the block that only the investor states.
+    """Add the investor's restated allocation to its consent, if the broker confirms fund by fund.
 
-    The ledger puts the consent in the place of what the investor has said before.
+    Only the investor states the block then, and the consent replaces its earlier messages.
     """
     word = said.messages[0]
     if not isinstance(word, Affirmation | ChangeResponse) or said.sender != word.investor.lei:
@@ -63,9 +63,9 @@ def with_own_block(connection: sqlite3.Connection, said: Submission) -> Submissi
 
 
 def with_new_terms(connection: sqlite3.Connection, said: Submission) -> Submission:
-    """Consent to other terms, such as a settlement date, with the block as it is from then on.
+    """Add the updated block to a consent to new terms, such as another settlement date.
 
-    The ledger puts the other side's figures in the place of one's own, and keeps one's own terms.
+    Otherwise the ledger would adopt the counterparty's figures but keep the sender's old terms.
     """
     word = said.messages[0]
     if len(said.messages) > 1 or not isinstance(word, _Responding) or not is_consent(word):

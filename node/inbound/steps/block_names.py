@@ -1,6 +1,6 @@
-"""Blocks that both sides call alike, as clients on SWIFT MT do: who speaks second means the first one's.
+"""Link blocks that both parties name alike, as in SWIFT MT: the second sender means the first one's block.
 
-An MT names a block by :20C::MAST, whoever has given it that name. On the ledger a link says whose name it is.
+An MT names a block by :20C::MAST, whoever assigned that name. A ledger link states whose name it is.
 """
 
 import sqlite3
@@ -17,7 +17,7 @@ _OTHER = {LinkKind.BROKER_BLOCK: LinkKind.INVESTOR_BLOCK, LinkKind.INVESTOR_BLOC
 
 
 def with_block_names(connection: sqlite3.Connection, submission: Submission) -> Submission:
-    """A submission that links its blocks with those of the other side that are called so."""
+    """Return the submission with links to the counterparty's blocks of the same name."""
     messages = tuple(_with_links_of_both(connection, message) for message in submission.messages)
     return submission.model_copy(update={"messages": messages})
 
@@ -54,15 +54,15 @@ def _is_block(connection: sqlite3.Connection, between: str, name: str) -> bool:
 
 
 def halves_called(connection: sqlite3.Connection, between: str, link: Link) -> list[Half]:
-    """What the side that `link` speaks of has said of the block that it calls so."""
+    """Return the trade sides with this block link that belong to the party that assigned the name."""
     halves = sides_linked(connection, between, link.kind, link.value)
     return [half for half in halves if half.role is _OF[link.kind]]
 
 
 def adds_missing_funds(connection: sqlite3.Connection, submission: Submission) -> bool:
-    """Whether its sender speaks of funds that a trade of the same name has lost, or never had.
+    """Return whether a submission adds funds to an existing trade from which a fund was cancelled.
 
-    Its message may count itself as one of several, as the first one did. The others have come long ago.
+    The message may still be numbered as one of several parts, although the others arrived long ago.
     """
     first = submission.messages[0]
     between = relationship(first.broker.lei or "", first.investor.lei or "")

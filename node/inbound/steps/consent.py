@@ -1,11 +1,10 @@
-"""Consent to a change of an agreed trade, or its refusal, that is given fund by fund.
+"""Combine fund-by-fund responses to a change of an agreed trade into one consent or rejection.
 
-FIX confirms each fund by itself (AK), and an engine affirms each by itself. ISO 20022 names the funds that
-are meant. The ledger takes one such word as consent to the whole change. So it waits here until all funds are
-affirmed that the change is about: the next word may be a refusal, which goes on at once and holds for the
-whole change. One message about several funds is one word, too.
+FIX confirms (AK) and affirms each fund separately; ISO 20022 lists the funds. The ledger would take one such
+response as consent to the whole change, so it waits here until all affected funds are affirmed. A rejection
+is passed on at once and applies to the whole change. One message about several funds counts as one response.
 
-From then on the consent stands for all that its author says of the trade.
+The consent then replaces all of its sender's messages about the trade.
 """
 
 import sqlite3
@@ -40,10 +39,9 @@ from node.history.sides import called, funds_in, sides_of
 def consent_given(
     connection: sqlite3.Connection, client: Client, ready: Ready, said: Submission
 ) -> Submission | DirectReply | Problem:
-    """Words on funds of a change as one word on all of it, or what they hear while others are missing.
+    """Merge per-fund responses to a change into one, or return a receipt while funds are missing.
 
-    Who names a fund that the change does not have, or one of several where the block alone changes, has not
-    consented to it.
+    Naming a fund outside the change, or one of several when only the block changes, is not consent.
     """
     words = [word for word in said.messages if isinstance(word, Affirmation | AllocationResponse)]
     if not words or len(words) < len(said.messages) or len({word.answers for word in words}) > 1:
@@ -134,7 +132,7 @@ def _as_one_refusal(
 
 
 def is_consent(word: Affirmation | AllocationResponse | BlockResponse | ChangeResponse) -> bool:
-    """Whether a word takes what it answers."""
+    """Return whether a response accepts the message that it refers to."""
     return word.affirmed if isinstance(word, Affirmation) else word.agreed
 
 
@@ -146,9 +144,9 @@ def _fund_of(word: Affirmation | AllocationResponse) -> str:
 def is_about_change(
     connection: sqlite3.Connection, word: Affirmation | AllocationResponse | ChangeResponse
 ) -> bool:
-    """Whether the message that is answered asks for a change of an agreed trade.
+    """Return whether a response refers to a request to change an agreed trade.
 
-    A ChangeResponse: an investor's.
+    A ChangeResponse is assumed to come from the investor.
     """
     between = relationship(word.broker.lei or "", word.investor.lei or "")
     author = Role.INVESTOR if isinstance(word, AllocationResponse) else Role.BROKER
@@ -185,6 +183,6 @@ def _figures(fund: FundFigures) -> FundFigures:
 def confirmation_of(
     connection: sqlite3.Connection, word: Affirmation | ChangeResponse, reference: str
 ) -> Confirmation | None:
-    """The broker's figures with this reference, as they were said last."""
+    """Return the broker's latest confirmation on the ledger with this reference, or None."""
     said = next(said_on_ledger(connection, reference, word.broker.lei or "", word), ())
     return next((one for one in said if isinstance(one, Confirmation) and one.reference == reference), None)

@@ -1,7 +1,7 @@
-"""Messages that replace or take back what does not stand by itself.
+"""Handle corrections and cancellations whose target is not a message of its own on the ledger.
 
-Whoever is told that a figure is wrong sends the right one, in most systems as a replacement. Nothing stands
-that it could replace: it is a new message. Whoever takes back one fund by its name means a part of a message.
+Most systems send the fix for a rejected message as a replacement; with nothing to replace, it is a new
+message. Cancelling one fund by its reference targets a part of a message.
 """
 
 import sqlite3
@@ -25,7 +25,7 @@ from node.store import said_table
 def without_rejected_references(
     connection: sqlite3.Connection, client: Client, submission: Submission, parser: Parser
 ) -> Submission:
-    """A submission without the references to messages that were rejected, or only recorded."""
+    """Clear `replaces` wherever it names a message that was rejected or only recorded."""
     named = {message.replaces for message in submission.messages if message.replaces}
     rejected = {
         reference
@@ -43,7 +43,7 @@ def without_rejected_references(
 
 
 def is_known(connection: sqlite3.Connection, reference: str, sender: str, *, accepted: bool = False) -> bool:
-    """Return whether a reference is on the ledger or on its way. accepted: and was not rejected there."""
+    """Return whether a reference is on the ledger or pending. accepted: and was not rejected there."""
     is_ordered = said_table.has_reference(connection, reference, sender, accepted=accepted)
     return is_ordered or any(waits_as(connection, reference, sender))
 
@@ -51,10 +51,10 @@ def is_known(connection: sqlite3.Connection, reference: str, sender: str, *, acc
 def one_fund_of_block(
     connection: sqlite3.Connection, submission: Submission, *, each_alone: bool, is_known: bool
 ) -> Submission | Problem:
-    """What takes back or replaces one fund of a message, as the ledger has it; or what is wrong with it.
+    """Rewrite a cancellation or replacement of one fund of a message for the ledger, or reject it.
 
-    each_alone: its author sends a message for each fund, and none for the block: on the ledger all of them go
-    by the name of the first. is_known: every node knows a cancellation of one fund.
+    each_alone: the sender sends one message per fund and none for the block, so on the ledger all have the
+    first one's reference. is_known: every node supports cancelling one fund.
     """
     first = submission.messages[0]
     name = first.cancels if isinstance(first, Cancellation) else first.replaces
@@ -111,9 +111,9 @@ def _funds(messages: Iterable[Message]) -> list[Allocation | FundFigures]:
 def cancel_recorded(
     connection: sqlite3.Connection, client: Client, asked: CancellationRequest, parser: Parser
 ) -> DirectReply | None:
-    """What a cancellation hears of a message that was recorded alone, such as one fill of an order.
+    """Cancel a message that was only recorded, such as one fill of an order, and return the reply.
 
-    None where there is no such message.
+    None if there is no such message.
     """
     if Fate.RECORDED not in _fates(connection, client, asked.cancels, parser):
         return None

@@ -1,7 +1,7 @@
-"""Who the other side of a message is that names none: by the message that it speaks of.
+"""Find the counterparty of a message that names none, from the message that it refers to.
 
-An affirmation should name the broker's message, and a cancellation the client's own. Who names the order, the
-block or its own message about the trade is understood where that leads to one message alone.
+An affirmation should cite the broker's message, and a cancellation the client's own. Citing the order, the
+block or the client's own message also works if that identifies exactly one message.
 """
 
 import sqlite3
@@ -38,9 +38,9 @@ _OTHER = {Role.BROKER: "investor", Role.INVESTOR: "broker"}
 
 
 class FoundCounterparty(NamedTuple):
-    """lei: of the other side. decoded: the message, with the reference that it names in full.
+    """A counterparty's LEI, and the decoded message with its cited reference expanded in full.
 
-    Where that is the other side's, and it names a fund by the sender's own message, it has the account too.
+    If it cites a counterparty message and names a fund by the sender's own reference, the account is added.
     """
 
     lei: str
@@ -54,10 +54,10 @@ def counterparty_of(
     decoded: Decoded,
     partners: Iterable[str] = (),
 ) -> FoundCounterparty | None:
-    """The other side of the message that is named; None where it is none, or several of several.
+    """Find the counterparty from the message that `decoded` cites; None if unknown or ambiguous.
 
-    What was sent to the institution is looked for first, then what it has sent itself. partners: the LEIs of
-    those that it trades with, for messages that name a trade alone.
+    Messages sent to the institution are searched first, then its own. partners: the LEIs of its
+    counterparties, for messages that cite only a trade.
     """
     meant = _counterparty_by_trade(connection, own, partners, mapping, decoded) if partners else None
     if meant is not None:
@@ -170,9 +170,9 @@ def _in_full(decoded: Decoded, at: str, full: str) -> Fields:
 
 
 def with_affirmed_accounts(connection: sqlite3.Connection, submission: Submission) -> Submission:
-    """A submission whose affirmations name the account that they mean, where they name a part by its number.
+    """Return the submission with the account added to affirmations that cite a part by its number.
 
-    The other side may confirm that account by itself later: then its number is another.
+    The number would change if the counterparty later confirmed that account separately.
     """
     messages = tuple(_with_affirmed_account(connection, message) for message in submission.messages)
     return (
@@ -218,7 +218,7 @@ def _fund_called_by_broker(connection: sqlite3.Connection, message: Affirmation)
 
 
 def unknown_reference(mapping: MappingFile, decoded: Decoded) -> Problem:
-    """What is wrong where the other side is not found."""
+    """Build the problem for a message whose cited reference is missing, unknown or ambiguous."""
     places = [at for at in (mapping.looks_up, mapping.looks_up_own, mapping.party_of) if at]
     at = next((at for at in places if text_at(decoded, at)), places[0])
     whose = "was sent to you" if at == mapping.looks_up else "you have sent"
@@ -231,9 +231,9 @@ def unknown_reference(mapping: MappingFile, decoded: Decoded) -> Problem:
 def naming_what_is_unknown(
     mapping: MappingFile, decoded: Decoded, own: Institution, problems: Iterable[Problem]
 ) -> tuple[Problem, ...]:
-    """The problems of a message that names an earlier one which is not found, as its author can mend them.
+    """Replace "counterparty missing" problems by one about the cited reference that was not found.
 
-    Whoever names an earlier message may leave out the other side: it is the reference that is wrong then.
+    A message that cites an earlier one may omit the counterparty, so the reference is what must be fixed.
     """
     other = _OTHER[own.role]
     cause = unknown_reference(mapping, decoded)

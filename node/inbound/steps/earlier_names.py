@@ -1,4 +1,4 @@
-"""What replaces a message stays in its trade, also where the other side knows that by the old name alone."""
+"""Keep a replacement in its trade when the counterparty knows only the replaced message's reference."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -12,7 +12,7 @@ from node.history.sides import sides_linked
 
 
 def with_earlier_names(connection: sqlite3.Connection, submission: Submission) -> Submission:
-    """A submission whose replacements have the old names by which the other side would lose them."""
+    """Return the submission with links to the old references that the counterparty still uses."""
     if all(message.replaces is None for message in submission.messages):
         return submission
     messages = tuple(_named(connection, message, submission.sender) for message in submission.messages)

@@ -1,4 +1,4 @@
-"""What stands in the way of correcting a message, or of taking it back, and what to do first."""
+"""Explain why a message cannot be corrected or cancelled now, and what to do first."""
 
 import sqlite3
 
@@ -12,7 +12,7 @@ from node.outbound.after_consent import ASK_OTHER
 
 
 def in_the_way(connection: sqlite3.Connection, said: Submission) -> Problem | None:
-    """Why a message cannot be replaced or cancelled now; None where it can, or the ledger is to say so."""
+    """Return the problem if a pending change or a consent blocks a correction or cancellation."""
     first = said.messages[0]
     field = "cancels" if isinstance(first, Cancellation) else "replaces"
     name = getattr(first, field) or ""

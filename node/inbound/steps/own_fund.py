@@ -1,8 +1,7 @@
-"""Which fund an asset manager means that calls it by a name of its own, beside the broker's message.
+"""Resolve the fund that an asset manager names by its own reference when responding to a broker.
 
-The name is that of its own message about the fund, a part of its block, or another that this message gave the
-fund. The two sides' messages are paired on the ledger, and what each says of a fund lies there with the
-reference of that part.
+That is the reference of its own message about the fund, of a part of its block, or another id given there.
+The ledger pairs both parties' messages and stores each fund line with the reference of its part.
 """
 
 import json
@@ -25,9 +24,9 @@ _ALLOCATION = "IndvAllcnId"  # ISO 20022; other formats have the reference alone
 def with_own_fund(
     connection: sqlite3.Connection, own: Institution, other: str, names: tuple[str, str], decoded: Decoded
 ) -> Decoded:
-    """A message with the account of the fund that it means, if it names one.
+    """Add to a decoded message the account of the fund that it names by the sender's own reference.
 
-    other: the LEI of the other side. names: the references of its message and of the sender's own.
+    other: the counterparty's LEI. names: the references of the counterparty's message and the sender's own.
     """
     theirs, ours = names
     if own.role is not Role.INVESTOR or not theirs or not ours:
@@ -37,7 +36,7 @@ def with_own_fund(
 
 
 def by_own_name(connection: sqlite3.Connection, message: Affirmation) -> Affirmation:
-    """An affirmation of one fund with the account of that, where its author calls the fund otherwise."""
+    """Replace the investor's own name for a fund in an affirmation by the fund's account, if known."""
     assert message.account is not None
     between = relationship(message.broker.lei or "", message.investor.lei or "")
     fund = _fund_called(connection, between, message.answers, message.account.code)

@@ -1,6 +1,6 @@
-"""Lists that people send again, corrected or longer: what stands in them already is not said twice.
+"""Handle uploads that users send again, corrected or extended, without submitting a trade twice.
 
-A trade that a list has now otherwise takes the place of the one that was sent under its name.
+A changed trade replaces the one sent earlier under its reference.
 """
 
 import sqlite3
@@ -17,7 +17,7 @@ _CHARACTERS = 59  # with room for "-1000" behind them
 
 
 def restated(connection: sqlite3.Connection, submission: Submission) -> Submission | None:
-    """A submission as what it changes of an earlier one; None where it says nothing new."""
+    """Turn a re-uploaded trade into a replacement of its earlier version; None if it is unchanged."""
     first, sender = submission.messages[0], submission.sender
     if isinstance(first, Cancellation) or first.replaces is not None:
         return submission

@@ -1,4 +1,4 @@
-"""All rewrites of a message between reading and submitting it, in their order."""
+"""The ordered list of rewrites applied to a message between parsing and submission."""
 
 import sqlite3
 from collections.abc import Callable
@@ -32,9 +32,9 @@ from node.inbound.steps.unnoticed_block import with_unnoticed_block
 
 
 class Sent(NamedTuple):
-    """What a step may ask. ready: as it was read. take_back: whatever waits for others and is named so.
+    """The inputs of a rewrite step. ready: the message as parsed.
 
-    has_book: whether an institution has standing details.
+    take_back: cancels waiting parts. has_book: whether an institution has SSIs.
     """
 
     connection: sqlite3.Connection
@@ -46,7 +46,7 @@ class Sent(NamedTuple):
 
 
 Meant: TypeAlias = Submission | Problem | DirectReply | None
-"""What a message means; why it is refused; a reply by this node alone; None: it says nothing new."""
+"""The rewritten submission, a reason to reject it, a local reply, or None if it adds nothing."""
 
 Step: TypeAlias = Callable[[Sent, Submission], Meant]
 
@@ -160,7 +160,7 @@ REWRITES: Final[tuple[Step, ...]] = (
 
 
 def meaning(sent: Sent) -> Meant:
-    """What a message comes to after all rewrites, or the first answer that is no submission."""
+    """Apply all rewrites in order, stopping at the first result that is not a submission."""
     said = sent.ready.submission
     for rewrite in REWRITES:
         meant = rewrite(sent, said)

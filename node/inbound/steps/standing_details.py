@@ -1,6 +1,6 @@
-"""What a message leaves out of how its funds settle, by the institution's book of standing details.
+"""Fill in the settlement details that a message omits from its sender's SSIs.
 
-So both sides see on the trade date what the other will instruct. What a client has said itself stands.
+So each party sees on the trade date what the other will instruct. Details that a client states are kept.
 """
 
 import sqlite3
@@ -21,7 +21,7 @@ _Part = TypeVar("_Part", Allocation, FundFigures)
 def with_standing_details(
     connection: sqlite3.Connection, submission: Submission, role: Role
 ) -> Submission | Problem:
-    """A submission with its sender's details for each fund; or which two entries fit one equally well.
+    """Add the sender's SSIs to each fund; return a problem if two SSIs fit one fund equally well.
 
     role: of the sender.
     """

@@ -1,8 +1,8 @@
-"""Reports that say all that an order has come to: each takes the place of the one before.
+"""Handle cumulative execution reports, each of which replaces the previous one for its order.
 
-A broker that speaks by execution reports sends one for every fill, correction and end of an order. The first
-that ends it is the notice of the block. One that comes later and says otherwise, because a fill was taken
-back or the order went on, replaces that notice; one that says the same says nothing new.
+A broker sends a report for every fill, correction and end of an order. The first that ends the order is the
+block's execution notice. A later one that differs, because a fill was cancelled or the order continued,
+replaces that notice; an identical one is dropped.
 """
 
 import sqlite3
@@ -19,7 +19,7 @@ from node.history.sides import sides_linked
 
 
 class BlockNotice(NamedTuple):
-    """What was said last about the block of an order."""
+    """The reference, terms and figures of the latest execution notice for an order."""
 
     reference: str
     terms: Terms
@@ -27,9 +27,9 @@ class BlockNotice(NamedTuple):
 
 
 def replacing_earlier_report(connection: sqlite3.Connection, submission: Submission) -> Submission | None:
-    """A report with the notice that it replaces or cancels; None where it says nothing new.
+    """Point a report at the execution notice that it replaces or cancels; None if it adds nothing.
 
-    One that names an earlier report can only change what was told: the order is still open.
+    A report that cites an earlier one can only change a submitted notice: the order is still open.
     """
     message = submission.messages[0]
     before = _notice_in_force(connection, message)

@@ -1,7 +1,7 @@
-"""The block of a broker that confirms each fund by itself, and has sent no notice of it or names none.
+"""Derive the block of a broker that confirms each fund separately and sends or cites no execution notice.
 
-Without a block, its confirmations find a counterpart by a common name alone. Two sides on different formats
-have none as a rule. So each message says what the confirmations of the block have come to.
+Without a block, confirmations pair only by a shared reference, which parties on different formats rarely
+have. So each message states the running total of the block's confirmations.
 """
 
 import sqlite3
@@ -19,7 +19,7 @@ from node.inbound.steps.block_names import halves_called
 
 
 def with_unnoticed_block(connection: sqlite3.Connection, submission: Submission) -> Submission:
-    """A confirmation with the block that it belongs to, where the broker has sent no notice of that."""
+    """Add the implied block to a one-fund confirmation for which the broker sent no execution notice."""
     said = submission.messages[0]
     is_fund = isinstance(said, Confirmation) and said.block is None and len(said.funds) == 1
     if not isinstance(said, Confirmation) or not is_fund or len(submission.messages) > 1:

@@ -94,7 +94,7 @@ Progress = Callable[[str], None]
 
 
 def run_bench(options: BenchOptions, progress: Progress = lambda _: None) -> BenchReport:
-    """Measure a node; less than a minute with the usual options. progress: told what is being done."""
+    """Benchmark a node from raw FIX to native result; under a minute. progress: gets status lines."""
     began = time.perf_counter()
     with ExitStack() as stack:
         folder = _prepared(stack, options.folder)
@@ -103,7 +103,7 @@ def run_bench(options: BenchOptions, progress: Progress = lambda _: None) -> Ben
 
 
 def run_beside(options: BesideOptions, progress: Progress = lambda _: None) -> BesideReport:
-    """Measure two nodes in turns; a minute with the usual options. Raises DemoError where one ends."""
+    """Benchmark two nodes alternately; a minute by default. Raises DemoError if one exits."""
     began = time.perf_counter()
     with ExitStack() as stack:
         figures = measured_beside(_prepared(stack, options.folder), options, progress)
@@ -111,7 +111,7 @@ def run_beside(options: BesideOptions, progress: Progress = lambda _: None) -> B
 
 
 def run_ledger_bench(options: LedgerOptions, progress: Progress = lambda _: None) -> LedgerReport:
-    """Measure the ledger; less than a minute with the usual options. progress: told what is being done."""
+    """Benchmark the ledger alone; under a minute by default. progress: gets status lines."""
     began = time.perf_counter()
     with ExitStack() as stack:
         folder = _prepared(stack, options.folder)
@@ -120,14 +120,14 @@ def run_ledger_bench(options: LedgerOptions, progress: Progress = lambda _: None
 
 
 def run_diagnosis_bench(options: DiagnosisOptions, progress: Progress = lambda _: None) -> DiagnosisReport:
-    """Measure the diagnosis; some minutes with the usual options. progress: told what is being done."""
+    """Benchmark the diagnosis of mismatches; a few minutes by default. progress: gets status lines."""
     began = time.perf_counter()
     figures = measured_diagnosis(options, progress)
     return DiagnosisReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
 
 
 def run_fix_bench(options: FixOptions, progress: Progress = lambda _: None) -> FixReport:
-    """Measure the reading of FIX messages; some seconds. progress: told what is being done."""
+    """Benchmark the parsing of FIX messages; a few seconds. progress: gets status lines."""
     began = time.perf_counter()
     with rare_collections():
         figures = measured_fix(options, progress)
@@ -135,7 +135,7 @@ def run_fix_bench(options: FixOptions, progress: Progress = lambda _: None) -> F
 
 
 def run_swift_bench(options: SwiftOptions, progress: Progress = lambda _: None) -> SwiftReport:
-    """Measure the reading of ISO 20022 and SWIFT MT; some seconds. progress: told what is being done."""
+    """Benchmark the parsing of ISO 20022 and SWIFT MT; a few seconds. progress: gets status lines."""
     began = time.perf_counter()
     with rare_collections():
         figures = measured_swift(options, progress)
@@ -151,7 +151,7 @@ def run_files_bench(options: FilesOptions, progress: Progress = lambda _: None) 
 
 
 def run_api_bench(options: ApiOptions, progress: Progress = lambda _: None) -> ApiReport:
-    """Measure what clients of the API notice of one another; some minutes with the usual options."""
+    """Measure how much one busy API client slows down another; a few minutes by default."""
     began = time.perf_counter()
     with ExitStack() as stack:
         figures = asyncio.run(measured_api(_prepared(stack, options.folder), options, progress))
@@ -159,7 +159,7 @@ def run_api_bench(options: ApiOptions, progress: Progress = lambda _: None) -> A
 
 
 def run_page_bench(options: PageOptions, progress: Progress = lambda _: None) -> PageReport:
-    """Measure the index of trades that the page has; some minutes with the usual options."""
+    """Measure the cost and latency of the web page and its trade index; a few minutes by default."""
     began = time.perf_counter()
     with ExitStack() as stack:
         figures = asyncio.run(measured_page(_prepared(stack, options.folder), options, progress))
@@ -167,7 +167,7 @@ def run_page_bench(options: PageOptions, progress: Progress = lambda _: None) ->
 
 
 def run_processes_bench(options: ProcessesOptions, progress: Progress = lambda _: None) -> ProcessesReport:
-    """Measure nodes with several processes; some minutes. Raises DemoError where one ends."""
+    """Benchmark nodes with one or more processes; a few minutes. Raises DemoError if one exits."""
     began = time.perf_counter()
     with ExitStack() as stack:
         figures = measured_processes(_prepared(stack, options.folder), options, progress)
@@ -175,7 +175,7 @@ def run_processes_bench(options: ProcessesOptions, progress: Progress = lambda _
 
 
 def run_soak(options: SoakOptions, progress: Progress = lambda _: None) -> SoakReport:
-    """Measure three nodes for an hour. Raises DemoError where they cannot be started, or it is ended."""
+    """Run three nodes under load, an hour by default. Raises DemoError on a failed start or a signal."""
     began = time.perf_counter()
     with tempfile.TemporaryDirectory(prefix="yakujo-soak-", dir=options.folder) as folder, quiet_logs():
         try:
@@ -186,7 +186,7 @@ def run_soak(options: SoakOptions, progress: Progress = lambda _: None) -> SoakR
 
 
 def run_matching_bench(options: MatchingOptions, progress: Progress = lambda _: None) -> MatchingReport:
-    """Measure the matching; some minutes with the usual options. progress: told what is being done."""
+    """Benchmark matching alone; a few minutes by default. progress: gets status lines."""
     began = time.perf_counter()
     with ExitStack() as stack:
         figures = measured_matching(_prepared(stack, options.folder), options, progress)
@@ -194,7 +194,7 @@ def run_matching_bench(options: MatchingOptions, progress: Progress = lambda _: 
 
 
 def print_found(report: BenchFigures, console: Console) -> None:
-    """Print a report as tables."""
+    """Print the report of any benchmark as tables."""
     _PRINTED[type(report)](report, console)
 
 
@@ -215,6 +215,6 @@ _PRINTED: dict[type[BenchFigures], Callable[[Any, Console], None]] = {
 
 
 def _prepared(stack: ExitStack, folder: Path | None) -> Path:
-    """A temporary folder in `folder`, and the collector as it is in a daemon."""
+    """Create a temporary folder in `folder`, and tune garbage collection as a daemon does."""
     stack.enter_context(rare_collections())
     return Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="yakujo-bench-", dir=folder)))

@@ -1,7 +1,7 @@
-"""What a client of the API notices of another one that has statistics counted all the time.
+"""Benchmark of an API client's latency while another client keeps requesting statistics.
 
-Both are processes of their own, and ask a whole node. The quick client asks alone and beside the slow one, in
-turns, so that both meet the same load of the machine.
+Both clients are separate processes that query a complete node. The quick client runs alternately alone and
+beside the slow one, so that both cases meet the same machine load.
 """
 
 import asyncio
@@ -40,9 +40,9 @@ RATIO_MAX = 2
 
 
 class ApiOptions(BenchFigures):
-    """What to measure. runs: rounds, each alone and beside the slow client. quick: to see that it works.
+    """Options of the API benchmark. runs: rounds, each with and without the slow client.
 
-    folder: where to keep the files meanwhile; None for the system's temporary folder.
+    quick: a smoke test. folder: for temporary files; None for the system's temporary folder.
     """
 
     runs: Annotated[int, Field(ge=1, le=100)] = 5
@@ -51,7 +51,7 @@ class ApiOptions(BenchFigures):
 
 
 class PathFigures(BenchFigures):
-    """One path: medians of all rounds, and the range of the ratio."""
+    """One API path's latency alone and beside the slow client: medians, and the range of the ratio."""
 
     path: str
     alone_milliseconds: float
@@ -62,7 +62,7 @@ class PathFigures(BenchFigures):
 
 
 class ApiReport(BenchFigures):
-    """All of it. slow_answers: how many the slow client had, and their median."""
+    """The API benchmark's report. slow_answers: the slow client's responses, with their median time."""
 
     measured: str
     runs: int
@@ -75,7 +75,7 @@ class ApiReport(BenchFigures):
 
 @dataclass(frozen=True, slots=True)
 class _Client:
-    """Who asks, and where."""
+    """An API client's port and token."""
 
     port: int
     token: str
@@ -90,12 +90,12 @@ class _Client:
         return time.perf_counter() - began
 
     def connection(self) -> http.client.HTTPConnection:
-        """A new one."""
+        """Open a new connection to the API."""
         return http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
 
 
 async def measured_api(folder: Path, options: ApiOptions, progress: Callable[[str], None]) -> dict[str, Any]:
-    """The figures of a report, but for how long it took."""
+    """Run the API benchmark, and return its report's fields except the total duration."""
     trades, requests, runs = (
         (QUICK_TRADES, QUICK_REQUESTS, 1) if options.quick else (TRADES, REQUESTS, options.runs)
     )
@@ -129,7 +129,7 @@ async def measured_api(folder: Path, options: ApiOptions, progress: Callable[[st
 
 
 def print_api_report(report: ApiReport, console: Console) -> None:
-    """Print one row for each path."""
+    """Print the API benchmark's report, one row for each path."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     title = f"Median of {report.runs} rounds, {report.trades} trades; the ratio is to be at most {RATIO_MAX}"
     found = table(title, "path", "alone, ms", "beside the other, ms", "ratio", "range")
@@ -192,7 +192,7 @@ def _trade(store: Store) -> str:
 
 
 def _ask(client: _Client, path: str, requests: int) -> list[float]:
-    """Ask so often; how long each took."""
+    """Send `requests` requests and return the seconds of each."""
     connection, took = client.connection(), []
     for _ in range(requests):
         took.append(client.seconds(connection, path))
@@ -203,7 +203,7 @@ def _ask(client: _Client, path: str, requests: int) -> list[float]:
 
 @asynccontextmanager
 async def _asking_slowly(client: _Client, waits: list[float]) -> AsyncIterator[None]:
-    """Have the slow client ask meanwhile, and add how long its answers took."""
+    """Run the slow client within the context, and add its response times to `waits`."""
     context = multiprocessing.get_context("spawn")
     is_over, has_begun, told = context.Event(), context.Event(), context.SimpleQueue()
     process = context.Process(target=_ask_slowly, args=(client, is_over, has_begun, told))

@@ -1,4 +1,4 @@
-"""Two nodes in turns: of two releases, with a full store and an empty one, or with more processes and one."""
+"""Benchmark of two alternating nodes: two releases, a full and an empty store, or two process counts."""
 
 from pathlib import Path
 from typing import Annotated
@@ -31,12 +31,11 @@ PYTHONS = (".venv/bin/python", "bin/python")  # of a checkout, and of an environ
 
 
 class BesideOptions(BenchFigures):
-    """What to measure. beside: another checkout or environment; None for this release once more.
+    """Options of the benchmark that compares two nodes in alternation.
 
-    older: messages that the store of this release holds from the start. processes: of the node of this
-    release; None for one, and one investor. runs: rounds, each with a turn of
-    both. folder: where to keep the files meanwhile; None for the system's temporary folder. quick: a few
-    messages in one round, to see that it works.
+    beside: the other node's checkout or environment; None for this release. older: messages preloaded into
+    this release's store. processes: of this release's node; None for one, with one investor. runs: rounds.
+    folder: for temporary files; None for the system's. quick: a smoke test.
     """
 
     beside: Path | None = None
@@ -50,7 +49,7 @@ class BesideOptions(BenchFigures):
 
 
 class BesideReport(BenchFigures):
-    """All of it. all_processes, busiest_process: processor time for a message."""
+    """The report that compares two nodes. all_processes, busiest_process: CPU time per message."""
 
     measured: str
     runs: int
@@ -64,7 +63,7 @@ class BesideReport(BenchFigures):
 
 
 def measured_beside(folder: Path, options: BesideOptions, progress: Progress) -> Found:
-    """All figures of the report by name."""
+    """Benchmark two nodes alternately, and return the report's fields except the total duration."""
     count = QUICK_MESSAGES if options.quick else options.messages
     rounds = 1 if options.quick else options.runs
     sides = _sides(options)
@@ -106,7 +105,7 @@ def _sides(options: BesideOptions) -> tuple[Side, Side]:
 
 
 def print_beside_report(report: BesideReport, console: Console) -> None:
-    """Print what both took, and the ratios."""
+    """Print both nodes' CPU times and throughput, and the ratios between them."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     each = f"{report.messages_per_run} messages with {report.funds_per_message} funds"
     found = table(f"Medians of {report.runs} rounds of {each}", "", *(side.name for side in report.sides))
@@ -132,7 +131,7 @@ def print_beside_report(report: BesideReport, console: Console) -> None:
 
 
 def _shown(side: SideFigures, name: str) -> str:
-    """A process's time, and as a multiple of QuickFIX's."""
+    """Format a process's CPU time, also as a multiple of QuickFIX's."""
     for one in side.processes:
         if one.name == name:
             return f"{figure(one.processor_microseconds)} ({one.to_plain_quickfix_ratio:.1f} times QuickFIX)"

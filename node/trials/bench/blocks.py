@@ -1,8 +1,7 @@
-"""The ledger alone, as a node uses it: blocks signed, published, read back, verified, archived, one by one.
+"""The ledger's path in isolation: blocks are signed, published, read back, verified and archived singly.
 
-Publisher and replica are the daemon's, with a backlog and without clients; in place of an outbox stands one
-that has its entries ready. They are sealed under a secret that this node does not have, so that it archives
-them and opens none.
+Publisher and replica are the daemon's, with a backlog and without clients; a stub outbox supplies ready
+entries. These are sealed under a secret that the node lacks, so it archives them without opening any.
 """
 
 import asyncio
@@ -31,7 +30,7 @@ BLOCKS_SECONDS_MAX = 120.0
 
 
 class Prepared(Outbox):
-    """Gives what it was told to, and notes when: the next block is asked for once the last is applied."""
+    """A stub outbox that supplies ready-made blocks, timing each until the next one is requested."""
 
     def __init__(self, secrets: DaySecrets, origins: Origins, store: Store, changed: asyncio.Event) -> None:
         super().__init__(SP, secrets, lambda: DAY, origins)
@@ -43,7 +42,7 @@ class Prepared(Outbox):
         self._done: asyncio.Future[None] | None = None
 
     def next_entries(self, connection: sqlite3.Connection, but: Collection[int] = ()) -> Selected | None:
-        """See Outbox; called in the writer's thread."""
+        """Return the next block's entries, or None; called in the store writer's thread."""
         del connection, but
         if self._done is None:
             return None
@@ -55,7 +54,7 @@ class Prepared(Outbox):
         return None
 
     async def archived(self, blocks: Iterable[tuple[bytes, ...]]) -> list[float]:
-        """Have these published; the seconds that each took, from one making to the next, or to the end."""
+        """Have the blocks published and archived, and return the seconds that each took."""
         self._waiting.extend(blocks)
         self._times = []
         done = self._loop.create_future()
@@ -72,7 +71,7 @@ class Prepared(Outbox):
 async def archiving(
     scene: BenchNetwork, folder: Path, store: Store, ledger: JetStreamLedger
 ) -> AsyncIterator[Prepared]:
-    """Run what publishes and archives meanwhile, without clients."""
+    """Run a publisher and a replica without clients within the context; yield their stub outbox."""
     changed, settings = asyncio.Event(), settings_of(replace(scene, clients=()), folder)
     *_, handlers, replica = await applying(
         settings, scene.network, scene.ring, store, ledger, changed=changed, watcher=lambda _, __: None

@@ -1,9 +1,9 @@
-"""Somebody who has the page open, as far as its server can tell. A program that imports nothing of ours.
+"""A standalone program that simulates a browser with the web page open; it imports nothing of Yakujo.
 
     python browser.py PORT      with the cookies on standard input
 
-It does as the page's own script does: hears that there may be something new, and asks for the page again. For
-each page that is another one it prints the time, and how many trades of the day that says are agreed.
+Like the page's own script, it listens for change events and then requests the page again. For each changed
+page it prints the time and the number of today's agreed trades.
 """
 
 import re
@@ -19,7 +19,7 @@ _AGREED = re.compile(r'<li data-key="agreed">.*?<b>([\d,]+)</b>')
 
 
 def ask(connection: HTTPConnection, path: str, cookies: str, known: str = "") -> tuple[str, str]:
-    """The mark of a page, and its text where that mark is not known. Raises ConnectionError for a refusal."""
+    """Fetch a page's ETag and text (empty if the ETag is `known`). Raises ConnectionError on errors."""
     headers = {"Cookie": cookies} | ({"If-None-Match": known} if known else {})
     connection.request("GET", path, headers=headers)
     reply = connection.getresponse()
@@ -30,7 +30,7 @@ def ask(connection: HTTPConnection, path: str, cookies: str, known: str = "") ->
 
 
 def main() -> None:
-    """Follow the page until it ends."""
+    """Reload the page on each change event, until the server closes the connection."""
     port, cookies, known = int(sys.argv[1]), sys.stdin.readline().strip(), ""
     with (
         suppress(OSError, HTTPException),

@@ -1,4 +1,4 @@
-"""Measures the diagnosis: what it finds of planted conventions, what it believes of errors, and its time."""
+"""Benchmark of the mismatch diagnosis: recall of planted conventions, false explanations, and time."""
 
 import os
 import time
@@ -28,7 +28,7 @@ TIMED_MAX, QUICK_TIMED = 1_000, 10  # pairs of one number of funds
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """One pair, diagnosed. seconds: the processor time that it took."""
+    """One generated mismatch with its diagnosis. seconds: the CPU time that the diagnosis took."""
 
     pair: Pair
     diagnosis: Diagnosis | None
@@ -36,7 +36,7 @@ class Case:
 
 
 def measured_diagnosis(options: DiagnosisOptions, progress: Progress) -> Found:
-    """All figures of the report by name."""
+    """Run the diagnosis benchmark, and return its report's fields except the total duration."""
     random = Random(options.seed)  # noqa: S311 - pairs are to be drawn again, they are no secret
     count = QUICK_PAIRS if options.quick else options.pairs
     load = os.getloadavg()[0]

@@ -1,4 +1,4 @@
-"""The arithmetic of charges in fractions, apart from the shared calculation: the two check each other."""
+"""Charge arithmetic in exact fractions, independent of the shared calculation so each checks the other."""
 
 from collections.abc import Mapping, Sequence
 from decimal import Decimal
@@ -15,7 +15,7 @@ Choices = Mapping[Aspect, str]
 
 
 def rounded(value: Fraction, decimals: int, mode: str) -> Fraction:
-    """What is not negative, with so many decimals."""
+    """Round a non-negative fraction to `decimals` places with a rounding mode."""
     scaled = value * 10**decimals
     whole, rest = divmod(scaled.numerator, scaled.denominator)
     beyond_half = Fraction(rest, scaled.denominator) - Fraction(1, 2)
@@ -31,12 +31,12 @@ def rounded(value: Fraction, decimals: int, mode: str) -> Fraction:
 
 
 def text_of(value: Fraction) -> str:
-    """A figure that has an end, as a message holds it."""
+    """Format a fraction with a finite decimal expansion as a message would carry it."""
     return plain(Decimal(value.numerator) / Decimal(value.denominator))
 
 
 def charge(tariff: Tariff, gross: Fraction, quantity: Fraction, band: int | None = None) -> Fraction:
-    """A commission before it is rounded. band: applied to all of any amount; None for its own."""
+    """Compute an unrounded commission. band: force this band for the whole amount; None for its own."""
     if tariff.applied is Bands.MARGINAL and band is None:
         found = _marginal(tariff.bands, gross)
     else:
@@ -48,19 +48,19 @@ def charge(tariff: Tariff, gross: Fraction, quantity: Fraction, band: int | None
 
 
 def place(tariff: Tariff, gross: Fraction) -> int:
-    """The number of the band in which an amount lies."""
+    """Return the index of the tariff band that contains a gross amount."""
     return max(number for number, band in enumerate(tariff.bands) if number == 0 or gross > band.above)
 
 
 def limited(limits: Tariff | FeeRule, value: Fraction) -> Fraction:
-    """`value`, not below the minimum and not above the maximum."""
+    """Clamp `value` to the minimum and maximum of a tariff or fee rule."""
     if limits.minimum is not None:
         value = max(value, Fraction(limits.minimum))
     return value if limits.maximum is None else min(value, Fraction(limits.maximum))
 
 
 def parts(charged: Band | FeeRule, gross: Fraction, quantity: Fraction) -> Fraction:
-    """Of the amount, of each unit, and once."""
+    """Sum a charge's three components: rate on the gross amount, per share, and flat."""
     return gross * Fraction(charged.rate) + quantity * Fraction(charged.per_share) + Fraction(charged.flat)
 
 
@@ -71,7 +71,7 @@ def _marginal(bands: Sequence[Band], gross: Fraction) -> Fraction:
 
 
 def departed(tariff: Tariff, choices: Choices) -> Tariff:
-    """A tariff of which some parts are taken otherwise."""
+    """Return the tariff changed by a side's departures, such as an ignored minimum or another rate."""
     document = tariff.model_dump()
     if Aspect.MINIMUM in choices:
         document["minimum"] = None
@@ -95,7 +95,7 @@ def spread(
     unit: Fraction,
     remainder: Remainder,
 ) -> Money:
-    """`whole` in proportion to `weights`, in units; what is left by `remainder`."""
+    """Split `whole` by `weights` in multiples of `unit`; `remainder` decides who gets what is left."""
     everything = sum(weights, Fraction(0))
     shares = [whole * weight / everything for weight in weights]
     given = [share // unit * unit for share in shares]

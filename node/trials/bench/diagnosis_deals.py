@@ -1,4 +1,4 @@
-"""Deals drawn at random under rules drawn at random, for the measurement of the diagnosis."""
+"""Random trades under random calculation rules, for the diagnosis benchmark."""
 
 from dataclasses import dataclass
 from datetime import date, timedelta
@@ -31,7 +31,7 @@ MANY_FUNDS_MAX = 60
 
 @dataclass(frozen=True, slots=True)
 class Deal:
-    """A trade as it was. executions: (quantity, price) each. quantities: of the funds."""
+    """The true facts of a random trade. executions: (quantity, price) pairs. quantities: per fund."""
 
     rules: Rules
     side: Side
@@ -45,22 +45,22 @@ class Deal:
 
     @property
     def decimals(self) -> int:
-        """Of the currency's minor units."""
+        """The number of decimals of the currency's minor unit."""
         return 0 if self.currency == "JPY" else 2
 
     @property
     def quantity(self) -> int:
-        """Of the block."""
+        """The block's total quantity."""
         return sum(self.quantities)
 
     @property
     def average(self) -> Fraction:
-        """The price before it is rounded."""
+        """The unrounded average price of the executions."""
         return sum((quantity * price for quantity, price in self.executions), Fraction(0)) / self.quantity
 
 
 def draw_deal(random: Random, funds: int | None = None) -> Deal:
-    """A deal of a few funds or, seldom, of many. funds: so many instead."""
+    """Draw a random trade with a few funds or, rarely, many. funds: an exact number instead."""
     yen = _happens(random, 85)
     count = funds or _count(random)
     lots = [max(1, round(random.lognormvariate(3, 1.5))) for _ in range(count)]
@@ -103,7 +103,7 @@ def _executions(random: Random, quantity: int, *, yen: bool) -> tuple[tuple[int,
 
 
 def draw_rules(random: Random, *, yen: bool) -> Rules:
-    """What two sides may have agreed."""
+    """Draw random rules for rounding, commission, tax and fees, as two sides might have agreed."""
     money = 1 if yen else Decimal("0.01")
     document = {
         "average_price": {

@@ -1,4 +1,4 @@
-"""What a side makes of a deal: by the rules or, in one field, by another convention."""
+"""One side's figures for a random trade: by the agreed rules, or with another convention in one field."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -33,13 +33,13 @@ _MOVED = {"own": 0, "lower": -1, "higher": 1}
 
 @dataclass(frozen=True, slots=True)
 class Convention:
-    """The field in which a side departs from the rules, and how. Without choices it does not."""
+    """A side's departure from the agreed rules: the field and the choices made; no choices means none."""
 
     name: str = ""
     choices: Mapping[Aspect, str] = field(default_factory=dict)
 
     def of(self, field_name: str) -> Choices:
-        """The departures in one field."""
+        """Return the departures that apply to a field; none unless it is this convention's field."""
         return self.choices if field_name == self.name else {}
 
 
@@ -47,7 +47,7 @@ AS_AGREED = Convention()
 
 
 def stated(deal: Deal, convention: Convention = AS_AGREED) -> tuple[Values, list[Values]]:
-    """What a side says of the block, and of each fund."""
+    """Compute the values that a side reports for the block and for each fund, under a convention."""
     return _Sheet(deal, convention).stated()
 
 

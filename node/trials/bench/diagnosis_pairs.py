@@ -1,4 +1,4 @@
-"""Two sides of one deal that part: in one convention, or by an error that is none."""
+"""Generators of mismatched pairs of sides, which differ by one convention or by a data-entry error."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -23,10 +23,10 @@ ERROR_PERCENT_MAX = 10
 
 @dataclass(frozen=True, slots=True)
 class Pair:
-    """Both sides of a deal. family: what was planted, "commission level", or "error" with its field.
+    """Both sides of a random trade, with the difference that was planted for the diagnosis to find.
 
-    field: in which the sides part. departed: whether the broker does what the rules do not say. place: of the
-    fund with an error. off: by how many of the smallest units of money.
+    family: such as "commission level" or "error in net". field: where the sides differ. broker_departed: the
+    broker is the deviating side. place: index of the fund with an error. off: its size in minor units.
     """
 
     deal: Deal
@@ -40,7 +40,7 @@ class Pair:
 
 
 def planted(random: Random, funds: int | None = None) -> Pair:
-    """A pair that parts in one convention, of all families alike often."""
+    """Draw a pair of sides that differ by one convention, with all families equally likely."""
     while True:
         family = random.choice(FAMILIES)
         for _ in range(20):  # a family that hardly shows, such as a rounding of round amounts, is left
@@ -66,7 +66,7 @@ def _planted(random: Random, family: str, funds: int | None) -> Pair | None:
 
 
 def erroneous(random: Random, funds: int | None = None) -> Pair:
-    """A pair of which one figure of one fund, or the price, was entered wrongly by one side."""
+    """Draw a pair in which one side entered the price, or one figure of one fund, wrongly."""
     deal = draw_deal(random, funds)
     field, by_rules = random.choice(_ERRONEOUS), stated(deal)
     place = random.randrange(len(deal.quantities))
@@ -87,7 +87,7 @@ def erroneous(random: Random, funds: int | None = None) -> Pair:
 
 
 def sides_of(deal: Deal, broker: tuple[Values, list[Values]], investor: tuple[Values, list[Values]]) -> Sides:
-    """What a diagnosis is asked about."""
+    """Build the diagnosis's input from a trade's rules and both sides' values."""
     funds = zip(broker[1], investor[1], strict=True)
     return Sides(
         broker=broker[0],
@@ -100,7 +100,7 @@ def sides_of(deal: Deal, broker: tuple[Values, list[Values]], investor: tuple[Va
 
 
 def departures(deal: Deal) -> Iterator[Drawn]:
-    """Each single thing that a side may do otherwise in a deal."""
+    """Yield every single way in which a side could depart from a trade's agreed rules."""
     rules, smaller = deal.rules, deal.decimals > 0
     yield from (("price", Aspect.DECIMALS, str(d)) for d in range(9) if d != rules.average_price.decimals)
     yield from (("price", *each) for each in _modes(rules.average_price.mode))
@@ -193,7 +193,7 @@ def _of_tariff(tariff: Tariff, level: Level) -> Iterator[tuple[Aspect, str]]:
 
 
 def family_of(field: str, aspect: Aspect | None) -> str:
-    """What a departure is told as: "commission level"."""
+    """Return the name of a departure's family, such as "commission level"."""
     return field if aspect is None else f"{field} {aspect.value}"
 
 
@@ -216,4 +216,4 @@ FAMILIES = (
     *(f"settlement_date {each}" for each in ("days", "calendar")),
     *("quantity unit", "quantity times", "side", "exchanged"),
 )
-"""What is planted."""
+"""The families of conventions that the benchmark plants."""

@@ -1,4 +1,4 @@
-"""What a measurement of the diagnosis is asked for, what it finds, and how it is printed: units come last."""
+"""Options, report and printing of the diagnosis benchmark. Field names end in their unit."""
 
 from collections.abc import Sequence
 from typing import Annotated
@@ -16,10 +16,10 @@ FUNDS_TIMED = (1, 10, 100)
 
 
 class DiagnosisOptions(BenchFigures):
-    """What to measure.
+    """Options of the diagnosis benchmark.
 
-    pairs: with a planted convention; as many with an error. seed: the same one draws the same pairs.
-    quick: a few pairs, to see that it works.
+    pairs: how many get a planted convention; as many again get an error. seed: fixes the pairs. quick: a
+    smoke test.
     """
 
     pairs: Annotated[int, Field(ge=1, le=1_000_000)] = 10_000
@@ -28,9 +28,9 @@ class DiagnosisOptions(BenchFigures):
 
 
 class FamilyFigures(BenchFigures):
-    """One kind of convention. recall: explained by the planted one or by an arithmetically equal one.
+    """The diagnosis's recall for one family of conventions, counting arithmetically equal ones.
 
-    named_first: by the planted one itself, before all others.
+    named_first: the planted convention itself was named first.
     """
 
     family: str
@@ -40,7 +40,7 @@ class FamilyFigures(BenchFigures):
 
 
 class ErrorFigures(BenchFigures):
-    """Errors of one field. believed: taken for a convention. beyond_one: of more than one smallest unit."""
+    """How often errors in a field were mistaken for a convention. beyond_one: over one minor unit."""
 
     field: str
     pairs: int
@@ -50,7 +50,7 @@ class ErrorFigures(BenchFigures):
 
 
 class TimeFigures(BenchFigures):
-    """Processor time of one trade that differs, of so many funds; None for the pairs as they are drawn."""
+    """The CPU time to diagnose one mismatched trade. funds: its size; None for the random mix."""
 
     funds: int | None
     pairs: int
@@ -61,7 +61,7 @@ class TimeFigures(BenchFigures):
 
 
 class DiagnosisReport(BenchFigures):
-    """All of it. load_average: processes that wanted a processor in the last minute, before and after."""
+    """The diagnosis benchmark's report. load_average: the one-minute load before and after."""
 
     measured: str
     seed: int
@@ -75,7 +75,7 @@ class DiagnosisReport(BenchFigures):
 
 
 def print_diagnosis_report(report: DiagnosisReport, console: Console) -> None:
-    """Print what was found, what was believed, and how long it took."""
+    """Print the diagnosis benchmark's recall, false explanations and times."""
     console.print(f"Measured: {report.measured}.\nSeed {report.seed}.\n", soft_wrap=True)
     parts = _families(report), _errors(report), _times(report.times)
     for part in parts:

@@ -1,4 +1,4 @@
-"""What a diagnosis made of a pair: whether it found what was planted, and whether it believed an error."""
+"""Scoring of a diagnosis: whether it found the planted convention, or mistook an error for one."""
 
 from dataclasses import dataclass
 
@@ -9,10 +9,10 @@ from node.trials.bench.diagnosis_pairs import Pair
 
 @dataclass(frozen=True, slots=True)
 class Judged:
-    """What a diagnosis made of a pair with a planted convention.
+    """The score of a diagnosis of a pair with a planted convention.
 
-    found: its first cause is the field in which a convention was planted, and it names the planted one or one
-    that is arithmetically equal. named_first: the first that it names is the planted one.
+    found: its first cause is the planted field, and names the planted convention or an arithmetically equal
+    one. named_first: it names the planted convention first.
     """
 
     found: bool
@@ -20,11 +20,11 @@ class Judged:
 
 
 def judged(pair: Pair, diagnosis: Diagnosis | None) -> Judged:
-    """Whether a diagnosis finds what was planted.
+    """Score whether a diagnosis finds the convention planted in a pair.
 
-    Arithmetically equal is what gives each side's figures of that field once more, in the block and in all
-    funds, when they are computed apart from the search from the conventions that the diagnosis names first.
-    Of prices the average that was rounded is not among the figures: there the planted one must be named.
+    A convention is arithmetically equal if recomputing with it, independently of the search, reproduces each
+    side's values of that field in the block and all funds. For prices the unrounded average is not among the
+    figures, so the planted convention itself must be named.
     """
     first = diagnosis.causes[0] if diagnosis is not None else None
     if first is None or first.field != pair.field:
@@ -49,7 +49,7 @@ def _departures(view: View) -> list[dict[Aspect, str]]:
 
 
 def _gives(pair: Pair, choices: dict[Aspect, str], *, departed: bool) -> bool:
-    """Whether a convention gives what a side says."""
+    """Return whether a convention reproduces the values that a side reports."""
     block, funds = stated(pair.deal, Convention(pair.field, choices) if choices else AS_AGREED)
     broker, field = departed == pair.broker_departed, pair.field
     said = [fund.broker if broker else fund.investor for fund in pair.sides.funds]
@@ -61,7 +61,7 @@ def _gives(pair: Pair, choices: dict[Aspect, str], *, departed: bool) -> bool:
 
 
 def believed(pair: Pair, diagnosis: Diagnosis | None) -> Cause | None:
-    """The cause that takes an error for a convention; None where nothing is told to explain it."""
+    """Return the cause that wrongly explains a data-entry error as a convention; None if there is none."""
     account = f"F{pair.place + 1}"
     cause = diagnosis.cause_of(pair.field, account) if diagnosis is not None else None
     return cause if cause is None or cause.kind is not Kind.UNEXPLAINED else None

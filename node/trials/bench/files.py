@@ -1,7 +1,7 @@
-"""How fast a large file gets from a client's folder to the queue for the ledger, and in how much memory.
+"""Benchmark of the time and memory that a large file needs from a client's folder to the ledger queue.
 
-Each run is a process of its own, with the link, the reading and the store that a node has. The ledger takes
-what is queued at once: `yakujo bench` measures that part.
+Each run is a separate process with a node's link, parser and store. The queue is drained at once; `yakujo
+bench` measures the ledger's part.
 """
 
 import asyncio
@@ -48,9 +48,9 @@ _COLUMNS = (
 
 
 class FilesOptions(BenchFigures):
-    """What to measure. runs: of each size. quick: one run of the smallest, to see that it works.
+    """Options of the large-file benchmark. runs: per size. quick: one run of the smallest size.
 
-    folder: where to keep the files meanwhile; None for the system's temporary folder.
+    folder: for temporary files; None for the system's temporary folder.
     """
 
     runs: Annotated[int, Field(ge=1, le=100)] = 5
@@ -59,9 +59,9 @@ class FilesOptions(BenchFigures):
 
 
 class FileFigures(BenchFigures):
-    """Files of one size; medians of the runs, and the range of their speed. Memory: the most of any run.
+    """The results for files of one size: medians of the runs, range of speed, and peak memory.
 
-    processor_microseconds: of one row. Other programs on the machine change it less than the time.
+    processor_microseconds: CPU time per row, which other programs affect less than elapsed time.
     """
 
     rows: int
@@ -75,7 +75,7 @@ class FileFigures(BenchFigures):
 
 
 class FilesReport(BenchFigures):
-    """All of it."""
+    """The large-file benchmark's report, with one entry for each file size."""
 
     measured: str
     runs: int
@@ -84,7 +84,7 @@ class FilesReport(BenchFigures):
 
 
 def measured_files(folder: Path, options: FilesOptions, progress: Callable[[str], None]) -> dict[str, object]:
-    """The figures of a report, but for how long it took."""
+    """Run the large-file benchmark, and return its report's fields except the total duration."""
     runs, sizes = (1, ROWS[:1]) if options.quick else (options.runs, ROWS)
     found: dict[int, list[_Run]] = {rows: [] for rows in sizes}
     for number in range(runs):
@@ -101,7 +101,7 @@ def measured_files(folder: Path, options: FilesOptions, progress: Callable[[str]
 
 
 def print_files_report(report: FilesReport, console: Console) -> None:
-    """Print one row for each size."""
+    """Print the large-file benchmark's report, one row for each size."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     title = f"Median of {report.runs} runs; at most {MEMORY_MEGABYTES_MAX} MB of memory"
     found = table(
@@ -221,7 +221,7 @@ def _write(file: Path, rows: int) -> int:
 
 
 def _peak_memory() -> int:
-    """Of this process. What getrusage tells begins with the memory of the one that started it."""
+    """Return this process's peak memory; getrusage would include that of its parent."""
     told = re.search(r"VmHWM:\s+(\d+) kB", Path("/proc/self/status").read_text())
     assert told is not None, "Linux tells it"
     return 1024 * int(told[1])

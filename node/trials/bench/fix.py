@@ -1,7 +1,7 @@
-"""How long a FIX message takes from its bytes to canonical messages, beside what quickfix alone takes.
+"""Benchmark of FIX parsing from bytes to canonical messages, compared with plain quickfix.
 
-Both sides do the same in turns: quickfix parses the text by its data dictionary and hands out the fields that
-the mapping reads.
+The two alternate on the same work: quickfix parses the text with its data dictionary and returns the fields
+that the mapping reads.
 """
 
 from collections.abc import Callable
@@ -31,14 +31,14 @@ _LEIS = {BROKER: "5493001KJTIIGC8Y1R12", INVESTOR: "529900T8BM49AURSDO55"}
 
 
 class FixOptions(BenchFigures):
-    """What to measure. quick: a single short round, to see that it works."""
+    """Options of the FIX parsing benchmark. quick: a smoke test of one short round."""
 
     rounds: Annotated[int, Field(ge=1, le=100)] = 5
     quick: bool = False
 
 
 class FixMessageFigures(BenchFigures):
-    """One kind of message; medians of the rounds, and the range of the ratio."""
+    """The parsing time of one FIX message type against quickfix: medians, and the ratio's range."""
 
     message: str
     bytes: int
@@ -50,7 +50,7 @@ class FixMessageFigures(BenchFigures):
 
 
 class FixReport(BenchFigures):
-    """All of it. `ALL`: one of each together."""
+    """The FIX parsing benchmark's report: one entry per message type, and `ALL` for their sum."""
 
     measured: str
     rounds: int
@@ -59,7 +59,7 @@ class FixReport(BenchFigures):
 
 
 def measured_fix(options: FixOptions, progress: Callable[[str], None]) -> dict[str, object]:
-    """The figures of a report, but for how long it took."""
+    """Run the FIX parsing benchmark, and return its report's fields except the total duration."""
     messages = _messages()
     work = {kind: (_our_reader(kind, raw), quickfix_reader(raw)) for kind, raw in messages.items()}
     times = in_turns(work, options.rounds, PER_SLICE, progress, quick=options.quick)
@@ -78,7 +78,7 @@ def measured_fix(options: FixOptions, progress: Callable[[str], None]) -> dict[s
 
 
 def print_fix_report(report: FixReport, console: Console) -> None:
-    """Print one row for each kind of message."""
+    """Print the FIX parsing benchmark's report, one row for each message type."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     title = f"Processor time of a message, µs; at most {RATIO_MAX:.0f} times that of quickfix"
     found = table(title, "", "bytes", "Yakujo", "quickfix", "times", "range")
@@ -118,7 +118,7 @@ def _our_reader(kind: str, raw: bytes) -> Callable[[], object]:
 
 
 def _messages() -> dict[str, bytes]:
-    """The messages of a whole node's measurement, with more accounts, and the confirmation of one of them."""
+    """Build the node benchmark's AS and J with more accounts, and a confirmation of one account."""
     codec = FixFormat(load(installed()))
     [(report, instruction)] = Messages().pairs(1)
     trades = [codec.decode(arrival.raw)[0] for arrival in (report, instruction)]

@@ -1,6 +1,6 @@
-"""The order of a measurement of the ledger: in each round all sizes, ours and plain nats in turn.
+"""Benchmark of the ledger: each round measures all block sizes, with Yakujo and with plain NATS.
 
-Which of the two comes first changes with each round, so that a load that comes and goes meets both.
+The order of the two alternates each round, so that a varying machine load affects both.
 """
 
 import math
@@ -34,7 +34,7 @@ Found = dict[str, Any]
 
 @dataclass(slots=True)
 class Size:
-    """What was measured of blocks of one size. Rates: entries per second, by round."""
+    """The ledger benchmark's samples for one block size. rates, plain: entries per second, by round."""
 
     entries: int
     pool: Sequence[bytes]
@@ -43,7 +43,7 @@ class Size:
     plain: list[float] = field(default_factory=list)
 
     async def ours(self, blocks: Prepared, count: int) -> None:
-        """Have `count` blocks archived."""
+        """Time the publishing and archiving of `count` blocks."""
         entries = cycle(self.pool)
         made = [tuple(islice(entries, self.entries)) for _ in range(count)]
         took = await blocks.archived(made)
@@ -51,12 +51,12 @@ class Size:
         self.rates.append(self.entries * count / sum(took))
 
     async def plainly(self, stream: PlainStream, count: int) -> None:
-        """Publish the same bytes as messages."""
+        """Time the publishing of the entries of `count` blocks as plain NATS messages."""
         bodies = list(islice(cycle(self.pool), self.entries * count))
         self.plain.append(await stream.publish(bodies, self.entries))
 
     def figures(self) -> BlockFigures:
-        """All rounds together."""
+        """Summarize all rounds for this block size."""
         ratios = [ours / plain for ours, plain in zip(self.rates, self.plain, strict=True)]
         times = sorted(self.seconds)
         return BlockFigures(
@@ -74,7 +74,7 @@ class Size:
 
 
 async def measured_ledger(folder: Path, options: LedgerOptions, progress: Progress) -> Found:
-    """All figures of the report by name."""
+    """Run the ledger benchmark, and return its report's fields except the total duration."""
     load, rounds = os.getloadavg()[0], 1 if options.quick else options.rounds
     scene = make_scene(folder, options.members)
     of = pure.sealing(scene, list(chain.from_iterable(Messages().pairs(pure.BATCH // 2))))

@@ -1,4 +1,4 @@
-"""What a measurement of the ledger is asked for, what it finds, and how that is printed: units come last."""
+"""Options, report and printing of the ledger benchmark. Field names end in their unit."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -24,11 +24,10 @@ _LIMITS = {"seal_and_open": SEAL_AND_OPEN_MICROSECONDS_MAX}
 
 
 class LedgerOptions(BenchFigures):
-    """What to measure.
+    """Options of the ledger benchmark.
 
-    rounds: in each of them all sizes, ours and plain nats in turn. members: servers of the cluster, all on
-    this machine. folder: where to keep the files meanwhile; None for the system's temporary folder, whose
-    disk is then what is measured. quick: one round of a few blocks, to see that it works.
+    rounds: each measures all sizes, with Yakujo and plain NATS. members: local servers in the cluster.
+    folder: for temporary files, and so the disk measured; None for the system's. quick: a smoke test.
     """
 
     rounds: Annotated[int, Field(ge=1, le=100)] = 5
@@ -38,10 +37,9 @@ class LedgerOptions(BenchFigures):
 
 
 class BlockFigures(BenchFigures):
-    """Blocks of one size, beside plain nats with as many messages in flight.
+    """The ledger's throughput and latency for one block size, against plain NATS with as many in flight.
 
-    Rates and ratio: the median of the rounds, lowest and highest of one round. p50, p99: of all blocks.
-    bytes_per_entry: the mean.
+    Rates and ratio: median, lowest and highest round. p50, p99: over all blocks. bytes_per_entry: the mean.
     """
 
     entries_per_block: int
@@ -57,7 +55,7 @@ class BlockFigures(BenchFigures):
 
 
 class PartFigures(BenchFigures):
-    """Processor time for one entry: the median of the rounds, lowest and highest."""
+    """The CPU time of one processing step per entry: median, lowest and highest of the rounds."""
 
     median_microseconds: float
     lowest_microseconds: float
@@ -65,10 +63,10 @@ class PartFigures(BenchFigures):
 
 
 class LedgerReport(BenchFigures):
-    """All of it. load_average: processes that wanted a processor in the last minute, before and after.
+    """The ledger benchmark's report. load_average: the one-minute load before and after.
 
-    parts: by the names in node.trials.bench.pure.PARTS and SUMS. batch: entries in a block, or in an
-    attestation, of which a part is a share.
+    parts: by the names in node.trials.bench.pure.PARTS and SUMS. batch: the entries that share the cost of a
+    block or an attestation.
     """
 
     measured: str
@@ -84,7 +82,7 @@ class LedgerReport(BenchFigures):
 
 
 def print_ledger_report(report: LedgerReport, console: Console) -> None:
-    """Print what was measured, the sizes and the parts."""
+    """Print the ledger benchmark's figures by block size and by processing step."""
     console.print(f"Measured: {report.measured}.\nNot measured: {report.not_measured}.\n", soft_wrap=True)
     console.print(_sizes(report))
     console.print(_parts(report))

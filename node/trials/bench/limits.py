@@ -1,4 +1,4 @@
-"""What the machine and the libraries below allow: the same bytes in the same process without our own work."""
+"""Baselines for benchmarks: the speed of the machine and libraries on the same bytes, without Yakujo."""
 
 import time
 from collections.abc import Callable, Sequence
@@ -11,7 +11,7 @@ REPEATS = 3
 
 
 def sqlite_rows_per_second(path: Path, rows: Sequence[bytes], per_commit: int) -> float:
-    """Inserting rows into a file with the settings of the store, `per_commit` of them on disk at a time."""
+    """Measure plain SQLite inserts per second with the store's settings, `per_commit` rows per commit."""
     connection = connect(path, "rwc")
     connection.execute("PRAGMA journal_mode = WAL")
     connection.execute("PRAGMA synchronous = FULL")
@@ -28,7 +28,7 @@ def sqlite_rows_per_second(path: Path, rows: Sequence[bytes], per_commit: int) -
 
 
 def seconds_each(work: Callable[[], object], count: int) -> float:
-    """Processor seconds for each of the `count` things that `work` does; the median of a few times."""
+    """Return the CPU seconds per item of `work`, which handles `count` items; the median of a few runs."""
     times = []
     for _ in range(REPEATS):
         began = time.thread_time()

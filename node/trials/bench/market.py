@@ -1,8 +1,8 @@
-"""A market's trades, drawn from one seed, and what each side says of them, as 35=AS and 35=J say it.
+"""Random trades from a seed for the matching benchmark, with each side's submission as in 35=AS and 35=J.
 
-As on a real day few relationships have most of the trades, few securities most of the blocks, and quantities
-are round: the first relationship has very many blocks of the first security that are alike in all but their
-references. Most trades have an order's number in common; the others are found by their economics alone.
+As on a real day, a few relationships and securities have most of the trades, and quantities are round, so
+many blocks differ only in their references. Most trades share an order number; the others are paired by their
+economics alone.
 """
 
 import datetime
@@ -60,7 +60,7 @@ _ACCOUNTS = [{"code": f"FUND{number:03}", "scheme": "proprietary"} for number in
 
 @dataclass(frozen=True, slots=True)
 class GeneratedTrade:
-    """One trade: a block of `funds` funds with as many shares each. price: yen for a share."""
+    """A benchmark trade: a block of `funds` funds with `quantity` shares each. price: yen per share."""
 
     number: int
     relationship: tuple[str, str]
@@ -75,14 +75,14 @@ class GeneratedTrade:
 
 
 class TradeGenerator:
-    """Draws trades. The same number draws the same ones; trades of two markets have no number in common."""
+    """A source of random benchmark trades, seeded by `number`; different seeds share no trade numbers."""
 
     def __init__(self, number: int) -> None:
         self._chance = random.Random(number)  # noqa: S311 - no secret is drawn
         self._number = number * TRADES_MAX
 
     def trade(self, funds: int) -> GeneratedTrade:
-        """The next one, of so many funds."""
+        """Draw the next trade, with the given number of funds."""
         self._number += 1
         chance = self._chance
         (relationship,) = chance.choices(RELATIONSHIPS, cum_weights=_RELATIONSHIP_WEIGHTS)
@@ -102,7 +102,7 @@ class TradeGenerator:
         )
 
     def said(self, trade: GeneratedTrade, role: Role) -> Submission:
-        """What one side says of a trade: the block and its split, then its figures for each fund."""
+        """Build one side's submission of a trade: the block or its allocation, then each fund's amounts."""
         kinds = _KINDS[role]
         broker, investor = trade.relationship
         reference = f"{role[0].upper()}{trade.number:09}"

@@ -1,6 +1,6 @@
-"""The order of a measurement of the matching: in each round all states and all sizes of blocks in turn.
+"""Benchmark of matching: each round measures every state size with every block size.
 
-The order of the states is turned round with each round, so that a load that comes and goes meets all.
+The order of the states is reversed each round, so that a varying machine load affects all.
 """
 
 import os
@@ -29,9 +29,9 @@ Found = dict[str, Any]
 
 @dataclass(slots=True)
 class _Size:
-    """What was measured in one state of blocks of one size. seconds: by round and part, for one fund match.
+    """Samples for one state and block size. seconds: per fund match, by round and part.
 
-    plain: the same of plain JSON. trades: in a round.
+    plain: the same for plain JSON parsing. trades: per round.
     """
 
     open_funds: int
@@ -41,7 +41,7 @@ class _Size:
     plain: list[float] = field(default_factory=list)
 
     def run(self, state: StateProcess) -> None:
-        """Have both sides speak of new trades."""
+        """Measure one round, in which both sides submit new trades."""
         matched, took, plain = state.match(self.funds, self.trades)
         assert matched == self.trades * self.funds, "both sides say the same of each trade"
         self.seconds.append({part: seconds / matched for part, seconds in took.items()})
@@ -52,7 +52,7 @@ class _Size:
         return [sum(parts.values()) for parts in self.seconds]
 
     def contract_costs(self) -> list[float]:
-        """Those of the contract alone."""
+        """Return the contract's own seconds per fund match, by round."""
         return [parts["contract"] for parts in self.seconds]
 
     def figures(self, least: "_Size") -> MatchFigures:
@@ -91,7 +91,7 @@ def _rates(costs: list[float], of_least: list[float]) -> RateFigures:
 
 
 def measured_matching(folder: Path, options: MatchingOptions, progress: Progress) -> Found:
-    """All figures of the report by name."""
+    """Run the matching benchmark, and return its report's fields except the total duration."""
     load, rounds = os.getloadavg()[0], 1 if options.quick else options.rounds
     states: list[tuple[StateProcess, list[_Size]]] = []
     with ExitStack() as stack:

@@ -1,4 +1,4 @@
-"""What a measurement of the matching is asked for, what it finds, and how it is printed: units come last."""
+"""Options, report and printing of the matching benchmark. Field names end in their unit."""
 
 from collections.abc import Callable, Mapping
 from pathlib import Path
@@ -26,10 +26,10 @@ PARTS = {
 
 
 class MatchingOptions(BenchFigures):
-    """What to measure.
+    """Options of the matching benchmark.
 
-    rounds: in each of them all states and all sizes of blocks in turn. folder: where to keep the stores
-    meanwhile; None for the system's temporary folder. quick: one round of a few trades with few open funds.
+    rounds: each measures all states and block sizes. folder: for the temporary stores; None for the system's
+    temporary folder. quick: a smoke test.
     """
 
     rounds: Annotated[int, Field(ge=1, le=100)] = 5
@@ -38,9 +38,9 @@ class MatchingOptions(BenchFigures):
 
 
 class StateFigures(BenchFigures):
-    """A state before anything is measured with it. open: one side has spoken, the other has not.
+    """The size of a prefilled matching state. open: submitted by one side only.
 
-    fill_seconds: on the clock, in which the contract made it of the submissions.
+    fill_seconds: the elapsed time that the contract took to build it.
     """
 
     open_funds: int
@@ -51,9 +51,9 @@ class StateFigures(BenchFigures):
 
 
 class RateFigures(BenchFigures):
-    """Fund matches of one core, and what one costs: median of the rounds, lowest and highest of one.
+    """Fund matches per second on one core: median, lowest and highest of the rounds.
 
-    cost ratio: to what it costs in the same round in the state with the fewest open funds.
+    cost_ratio: a match's cost relative to the same round in the state with the fewest open funds.
     """
 
     fund_matches_per_second: float
@@ -65,11 +65,10 @@ class RateFigures(BenchFigures):
 
 
 class MatchFigures(BenchFigures):
-    """Trades of one size in one state: what both sides said of each went through all parts.
+    """The matching benchmark's results for one block size in one state.
 
-    matching: the contract alone, with the records that it reads. whole way: all parts together. parts: for
-    one submission, by the names in PARTS. plain: beside them, Python's json.loads of the same bytes, which
-    tells how fast the machine was. cost to plain: of all parts, to that.
+    matching: the contract alone, with the records that it reads. whole_way: all parts. parts: per submission,
+    by the names in PARTS. plain: json.loads of the same bytes, as a measure of the machine's speed.
     """
 
     open_funds: int
@@ -83,9 +82,9 @@ class MatchFigures(BenchFigures):
 
 
 class MatchingReport(BenchFigures):
-    """All of it. load_average: processes that wanted a processor in the last minute, before and after.
+    """The matching benchmark's report. load_average: the one-minute load before and after.
 
-    python: which, and where it was installed: one built without its own optimisations is some 15 % slower.
+    python: its version and path; a build without optimisations is some 15 % slower.
     """
 
     measured: str
@@ -100,7 +99,7 @@ class MatchingReport(BenchFigures):
 
 
 def print_matching_report(report: MatchingReport, console: Console) -> None:
-    """Print what was measured, the states, the rates and the parts."""
+    """Print the matching benchmark's states, rates and times by part."""
     console.print(f"Measured: {report.measured}.\nNot measured: {report.not_measured}.\n", soft_wrap=True)
     for part in (_states(report), _matching(report), _whole_way(report), _parts(report)):
         console.print(part)

@@ -1,6 +1,6 @@
-"""The order of a measurement: the node as it is, the limits, then the node once more with its steps timed.
+"""The whole-node benchmark: measures the node, then the baselines, then the node with its steps timed.
 
-The limits stand in the middle, so that a load that comes and goes meets both.
+The baselines run in the middle, so that a varying machine load affects both.
 """
 
 import time
@@ -36,7 +36,7 @@ Found = dict[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """One run. seconds: on the clock. processor: of this process. processes: of it and of its children."""
+    """One timed run of messages. seconds: elapsed. processor: own CPU time. processes: CPU by process."""
 
     messages: int
     seconds: float
@@ -45,12 +45,12 @@ class Run:
 
     @property
     def rate(self) -> float:
-        """Messages per second."""
+        """The run's messages per second."""
         return self.messages / self.seconds
 
 
 async def measured(folder: Path, options: BenchOptions, progress: Progress) -> Found:
-    """All figures of the report by name."""
+    """Run the whole-node benchmark, and return its report's fields except the total duration."""
     scene, messages = make_scene(folder, options.members, options.funds), Messages(options.funds)
     count = QUICK_MESSAGES if options.quick else options.messages
     runs = 1 if options.quick else options.runs

@@ -1,8 +1,8 @@
-"""A store with many messages that nobody has sent: copies of all that one trade has left in its tables.
+"""Prefilling of a store with many synthetic messages, copied from all the rows of one real trade.
 
-Their ids and digests are spread evenly, as real ones are, so that new rows fall between them. The last ones
-fall between the others, so that indexes have as much room on their pages as after a long time. They stand at
-negative positions, as the ledger knows nothing of them. Their texts are the original's: nobody reads them.
+Ids and digests are spread evenly like real ones, so new rows fall between them. The last copies fall between
+the earlier ones, so index pages are as full as after long use. Positions are negative, since the ledger does
+not hold them. Texts stay the original's, since nothing reads them.
 """
 
 import sqlite3
@@ -62,7 +62,7 @@ class _Row(NamedTuple):
 
 
 async def fill(store: Store, messages: int, number: str) -> None:
-    """Put so many messages into a store, copies of a trade's two. number: of that trade's references."""
+    """Add `messages` copies of one trade's two messages to a store. number: in that trade's references."""
     copies = messages // 2
     rows = await store.write(partial(_original, number=number, copies=copies))
     for first in range(0, copies, COPIES_AT_ONCE):

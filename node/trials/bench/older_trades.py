@@ -1,7 +1,7 @@
-"""A store with many trades that no message has brought: copies of some that a node has judged.
+"""Prefilling of a store with many synthetic trades, copied from some that the node has matched.
 
-As messages they would fill the disk. Each copy has ids, references and dates of its own; it stands where its
-original does, so that the ledger and the node's own work stay as they are.
+Full messages would fill the disk. Each copy has its own ids, references and dates, but keeps its original's
+ledger position, so that the ledger and the node's own work are unaffected.
 """
 
 import datetime
@@ -31,7 +31,7 @@ Row = tuple[Any, ...]
 
 
 class Original(NamedTuple):
-    """A trade to copy. number: of its references, in eight digits."""
+    """The store rows of a trade from which copies are made. number: the 8 digits in its references."""
 
     is_agreed: bool
     halves: tuple[str, str]
@@ -40,7 +40,7 @@ class Original(NamedTuple):
     told: list[Row]
 
     def copy(self, count: int, days: tuple[str, str]) -> tuple[list[Row], list[Row]]:
-        """Rows of another trade like it: of the state, and outcomes."""
+        """Build the state rows and outcome rows of copy number `count`, with the given dates."""
         ids = [f"{2 * count + one:016x}" for one in (0, 1)]
         new = (f"{_NUMBERS_FROM + count:08}", *days, *ids)  # ids last: they may look like a number
         changes = list(zip((self.number, *_DAYS, *self.halves), new, strict=True))
@@ -68,9 +68,9 @@ class Original(NamedTuple):
 
 
 async def copy_trades(store: Store, older: int, today: int) -> None:
-    """Put so many trades of earlier days, and of the day of the originals, into a store.
+    """Add `older` trades of earlier days and `today` trades of the originals' day to a store.
 
-    Those of the day are as the originals are, and the others agreed.
+    Today's copies keep their originals' status; the older ones are all agreed.
     """
     originals = await store.write(_originals)
     agreed = cycle([one for one in originals if one.is_agreed])

@@ -1,10 +1,10 @@
-"""A node in a process of its own that works whenever it is told to: `yakujo bench` has several take turns.
+"""A node in its own process, driven over standard input, so that `yakujo bench` can alternate several.
 
     python -P one_node.py FOLDER FUNDS OLDER PROCESSES [INVESTORS]
 
-Each line of the input is a number of messages to pass through. Its answer is a line of JSON: `Turn`. With
-"alone" behind the number they go one at a time, and the answer is `Alone`. The program runs with the code of
-other releases, too, so it takes from that only what all have.
+Each input line is a number of messages to process; the response is a JSON line, `Turn`. With "alone" after
+the number they are sent one at a time, and the response is `Alone`. The program also runs against other
+releases' code, so it uses only names that all of them have.
 """
 
 import asyncio
@@ -29,7 +29,7 @@ NODE: Final = "node"
 
 
 class Turn(TypedDict):
-    """What some messages took. processor: seconds of each process. quickfix: to parse one such message."""
+    """The time for a batch of messages. processor: CPU seconds by process. quickfix: to parse one."""
 
     messages: int
     seconds: float
@@ -38,14 +38,14 @@ class Turn(TypedDict):
 
 
 class Alone(TypedDict):
-    """Seconds until each answer came, and each result, where nothing else was to do."""
+    """The seconds until each first answer and each result, for messages sent singly to an idle node."""
 
     answers: list[float]
     results: list[float]
 
 
 def processor_seconds() -> dict[str, float]:
-    """What this process has used so far, and each that it has started."""
+    """Return the CPU seconds used so far by this process and each descendant, by name."""
     used, seen = {}, Counter[str]()
     for process in (psutil.Process(), *psutil.Process().children(recursive=True)):
         with suppress(psutil.NoSuchProcess):
@@ -65,14 +65,14 @@ def _name(process: psutil.Process) -> str:
 
 
 def spent(before: dict[str, float]) -> dict[str, float]:
-    """What each process has used since then."""
+    """Return each process's CPU seconds since the snapshot `before`."""
     return {name: seconds - before.get(name, 0.0) for name, seconds in processor_seconds().items()}
 
 
 async def serve(
     answers: TextIO, folder: Path, funds: int, older: int, processes: int, investors: int = 1
 ) -> None:
-    """Run the node until the input ends."""
+    """Run a node, and time the messages that each input line requests until the input ends."""
     package, sizes = next(_imported()), {"funds": funds, "investors": investors}
     scene, pipeline, servers = (
         import_module(f"{package}.{name}") for name in ("scene", "pipeline", "servers")
@@ -112,7 +112,7 @@ async def _turn(package: str, work: Awaitable[None], pairs: Sequence[Any]) -> Tu
 
 
 def _settings(scene: Any, network: Any, folder: Path, processes: int) -> Iterator[Any]:
-    """Those of a node with several processes: not every release has them."""
+    """Yield settings only for a node with several processes, which not every release supports."""
     if processes > 1:
         yield scene.settings_of(network, folder).model_copy(update={"processes": processes})
 
@@ -125,7 +125,7 @@ def _imported() -> Iterator[str]:
 
 
 def _of(sizes: Mapping[str, int], make: Callable[..., Any], *arguments: object) -> Any:
-    """Made in these sizes, as far as it can be told them: older releases have fewer."""
+    """Call `make` with those sizes that it accepts; older releases accept fewer."""
     known = signature(make).parameters
     return make(*arguments, **{name: size for name, size in sizes.items() if name in known})
 

@@ -1,10 +1,10 @@
-"""The page of a measured node, in the process that a daemon gives it, and somebody who has it open.
+"""The web page of a benchmarked node, in its own process as under a daemon, with a simulated browser.
 
     async with open_page(settings, network) as page:
-        page.agreed                 how many trades of the day it says are agreed
-        page.processor_seconds      what its process has used
+        page.agreed                 today's agreed trades, as the page shows them
+        page.processor_seconds      the CPU time of the page's process
 
-Who has it open is a process of its own (node.trials.bench.browser), whose time is not counted.
+The browser is a separate process (node.trials.bench.browser), whose time is not counted.
 """
 
 import asyncio
@@ -37,9 +37,9 @@ MEGABYTE = 1_000_000
 
 @dataclass(slots=True)
 class OpenPage:
-    """What is known of it. opened_seconds: how long its first view took, of a process that had shown none.
+    """A benchmarked page's server process, and what a simulated browser has seen of it.
 
-    seen: when it said so, and how many trades it said are agreed.
+    opened_seconds: of the first view after a cold start. seen: (time, agreed trades) for each change.
     """
 
     process: psutil.Process
@@ -50,22 +50,22 @@ class OpenPage:
 
     @property
     def agreed(self) -> int:
-        """How many trades of the day are agreed, as the page says now."""
+        """The number of today's agreed trades that the page last showed."""
         return self.seen[-1][1] if self.seen else 0
 
     @property
     def memory_megabytes(self) -> float:
-        """What its process has for itself."""
+        """The unshared memory (USS) of the page's process."""
         return float(self.process.memory_full_info().uss / MEGABYTE)
 
     @property
     def processor_seconds(self) -> float:
-        """What its process has used so far."""
+        """The CPU time that the page's process has used so far."""
         times = self.process.cpu_times()
         return times.user + times.system
 
     def ask(self, path: str) -> float:
-        """Ask for a view; how many seconds it takes."""
+        """Request a path of the page, and return the seconds that it took."""
         began = time.perf_counter()
         with _connected(self.port) as connection:
             ask(connection, path, self.cookies)
@@ -73,7 +73,7 @@ class OpenPage:
 
 
 def with_page(settings: NodeSettings, network: Network, institution: str, folder: Path) -> NodeSettings:
-    """The settings of a node with a page, in a folder; one person of an institution may sign in."""
+    """Write a node folder with the web page enabled and one user; return its settings."""
     (port,) = ports_in_a_row(1)
     paged = settings.model_copy(update={"page": PageSettings(port=port)})
     (folder / "keys").mkdir(parents=True)
@@ -85,7 +85,7 @@ def with_page(settings: NodeSettings, network: Network, institution: str, folder
 
 @asynccontextmanager
 async def open_page(settings: NodeSettings, network: Network) -> AsyncIterator[OpenPage]:
-    """Serve the page meanwhile, and have it open."""
+    """Serve the web page within the context, with a simulated browser following it."""
     assert settings.page is not None
     port = settings.page.port
     async with AsyncExitStack() as stack:
@@ -101,7 +101,7 @@ async def open_page(settings: NodeSettings, network: Network) -> AsyncIterator[O
 
 @contextmanager
 def _served(settings: NodeSettings, network: Network) -> Iterator[subprocess.Popen[bytes]]:
-    """As node.page.child starts it; what it logs is left out."""
+    """Start the page's process as node.page.child does, discarding its log."""
     paths = [str(Path(__file__).parents[3]), os.environ.get("PYTHONPATH", "")]
     with subprocess.Popen(
         [sys.executable, "-P", "-m", "node.page.serving"],
@@ -141,7 +141,7 @@ def _connected(port: int) -> Iterator[HTTPConnection]:
 
 @contextmanager
 def _followed(page: OpenPage) -> Iterator[None]:
-    """Have somebody look at the page, and note what that one sees."""
+    """Run the simulated browser, and record what it sees."""
     with subprocess.Popen(
         [sys.executable, "-I", str(Path(__file__).with_name("browser.py")), str(page.port)],
         stdin=subprocess.PIPE,

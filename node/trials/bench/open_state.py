@@ -1,6 +1,6 @@
-"""A contract's state in a real store, as a node has it: records as a node writes them, in batches.
+"""The matching contract's state in a real store, written in batches as a node does, for the benchmark.
 
-It is filled by the contract itself, from what one side of each trade says.
+The contract itself fills it, from one side's submission of each trade.
 """
 
 import sqlite3
@@ -36,7 +36,7 @@ RULES = Rules()  # everything compared exactly, nothing calculated
 
 
 class OpenState:
-    """A store with open trades, and the contract on it. Used by one thread."""
+    """A store of unmatched trades with the matching contract running on it. For use by one thread."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
@@ -47,14 +47,14 @@ class OpenState:
         self._position = 0
 
     def decide(self, submission: Submission, digests: tuple[str, ...] = ()) -> Decision:
-        """What the contract makes of the next entry. digests: of its messages, where they are known."""
+        """Apply the contract to the next submission. digests: of its messages, if already known."""
         entry = Entry(self._position, submission, TIME, digests=digests)
         decision = self._apply(self._view, entry, RULES, self._contract)
         self._position += 1
         return decision
 
     def fill(self, market: TradeGenerator, funds: int) -> int:
-        """Have one side speak of trades until `funds` funds are open; how many trades that took."""
+        """Submit one side of new trades until `funds` funds are open; return the number of trades."""
         trades, opened, sizes = 0, 0, cycle(FUNDS_OF_BLOCKS)
         while opened < funds:
             with self._committed():
@@ -66,10 +66,9 @@ class OpenState:
         return trades
 
     def match(self, plaintexts: Sequence[bytes]) -> tuple[int, dict[str, float]]:
-        """Take what institutions say; the funds that matched, and the processor seconds of each part.
+        """Process submissions; return the number of funds matched, and the CPU seconds of each part.
 
-        What it has written is also brought from the log into the file, which SQLite does now and then: thus
-        those pay for it who wrote it, and not those who come just then.
+        The WAL is checkpointed too, so that its cost falls on this run and not on whichever run triggers it.
         """
         matched, took = 0, dict.fromkeys(PARTS, 0.0)
         for batch in _batches(plaintexts):
@@ -109,7 +108,7 @@ class OpenState:
             took["records"] += time.thread_time() - began
 
     def count(self) -> int:
-        """The records."""
+        """Count the state records in the store."""
         (count,) = self._connection.execute("SELECT count(*) FROM state").fetchone()
         assert isinstance(count, int)
         return count
@@ -117,7 +116,7 @@ class OpenState:
 
 @contextmanager
 def open_state(path: Path, funds: int) -> Iterator[tuple[OpenState, StateFigures]]:
-    """A new store at `path` in which so many funds are open."""
+    """Create a store at `path` with `funds` unmatched funds; yield its state and size."""
     with closing(open_store(path)) as connection:
         state, began = OpenState(connection), time.perf_counter()
         blocks = state.fill(TradeGenerator(0), funds)
@@ -136,14 +135,14 @@ def open_state(path: Path, funds: int) -> Iterator[tuple[OpenState, StateFigures
 
 
 def plaintexts(market: TradeGenerator, trades: Sequence[GeneratedTrade]) -> list[bytes]:
-    """What both sides say of trades: one side of each, then the other side of each."""
+    """Serialize both sides' submissions: the first side of every trade, then the second."""
     said = [market.said(trade, trade.first) for trade in trades]
     said += [market.said(trade, next(role for role in Role if role is not trade.first)) for trade in trades]
     return [canonical_bytes(submission) for submission in said]
 
 
 def _batches(plaintexts: Sequence[bytes]) -> Iterator[list[bytes]]:
-    """As a replica fills its transactions."""
+    """Group the submissions as a replica groups them into transactions."""
     batch, volume = [], 0
     for plaintext in plaintexts:
         batch.append(plaintext)

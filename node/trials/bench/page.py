@@ -1,7 +1,7 @@
-"""What an open page costs a node that works at its full rate, and how soon it shows what is new.
+"""Benchmark of an open web page: its cost to a node at full load, and how soon it shows changes.
 
-The page is served by a process of its own, as a daemon has it. The node works with and without it in turns:
-processor time decides, as other programs may run.
+The page runs in its own process, as under a daemon. The node works alternately with and without it; CPU time
+is compared, since other programs may be running.
 """
 
 import asyncio
@@ -68,10 +68,10 @@ _AGREED = """
 
 
 class PageOptions(BenchFigures):
-    """What to measure. older: trades of earlier days. runs: rounds, each with the page open and without it.
+    """Options of the web page benchmark. older: trades of earlier days. processes: of the node.
 
-    processes: of the node. folder: where to keep the files meanwhile; None for the system's temporary folder.
-    quick: to see that it works.
+    runs: rounds, each with and without the page. folder: for temporary files; None for the system's temporary
+    folder. quick: a smoke test.
     """
 
     older: Annotated[int, Field(ge=0, le=10_000_000)] = OLDER
@@ -82,11 +82,11 @@ class PageOptions(BenchFigures):
 
 
 class PageReport(BenchFigures):
-    """All of it. Times are medians; the ratio is processor time for a message, with an open page and without.
+    """The web page benchmark's report; times are medians.
 
-    first_view: of a process that has shown nothing yet. change_seen: from when a trade is agreed on the
-    ledger until the page has it, while the node works. page_share: the page's own processor time, to the
-    node's in the same round.
+    processor_ratio: CPU time per message with the page open, to without. first_view: after a cold start.
+    change_seen: from agreement on the ledger until the page shows it, under load. page_share: the page's CPU
+    time relative to the node's.
     """
 
     measured: str
@@ -119,7 +119,7 @@ class PageReport(BenchFigures):
 async def measured_page(
     folder: Path, options: PageOptions, progress: Callable[[str], None]
 ) -> dict[str, Any]:
-    """The figures of a report, but for how long it took."""
+    """Run the web page benchmark, and return its report's fields except the total duration."""
     today, older = (QUICK_TODAY, QUICK_OLDER) if options.quick else (TODAY, options.older)
     pairs, runs = (QUICK_PAIRS, 1) if options.quick else (PAIRS, options.runs)
     scene, messages = make_scene(folder, 1), Messages(FUNDS)
@@ -167,15 +167,14 @@ async def measured_page(
 
 
 Passed = tuple[float, float]
-"""Of the node for some messages: processor time, and time."""
+"""The node's CPU seconds and elapsed seconds for a batch of messages."""
 
 
 class _TakingTurns:
-    """The node's rounds with an open page and without it, in turns. agreed: how many trades of today are.
+    """Alternating rounds with and without an open page. agreed: today's agreed trades.
 
-    alone, beside: each round's processor time, beside with that of the page. There is one more of alone: each
-    round with the page lies between two without, as messages cost more the more there were. late: of each
-    trade that became agreed while the page was open, how long it took to be there.
+    alone, beside: each round's CPU time, `beside` including the page's. Each round with the page lies between
+    two without, as messages get dearer over time. late: the delay until each newly agreed trade was shown.
     """
 
     def __init__(
@@ -239,7 +238,7 @@ class _TakingTurns:
 
 
 def _node_seconds() -> float:
-    """The processor time of the writer, which is this process, and of its judges and its reader."""
+    """Return the CPU time of the writer (this process), its match workers and its reader."""
     own = (seconds for name, seconds in processor_seconds().items() if name.startswith(_WORKERS))
     return time.process_time() + sum(own)
 
@@ -259,7 +258,7 @@ def _late(settings: NodeSettings, page: OpenPage, agreed: int, pairs: int) -> li
 
 
 def _costs(turns: _TakingTurns, pairs: int) -> dict[str, float]:
-    """What the page adds to the node's processor time, and how soon it has what is new."""
+    """Return the page's extra CPU time, and how soon it shows changes."""
     alone = [sum(two) / 2 for two in pairwise(turns.alone)]
     ratios = [one / other for one, other in zip(turns.beside, alone, strict=True)]
     return {
@@ -276,7 +275,7 @@ def _costs(turns: _TakingTurns, pairs: int) -> dict[str, float]:
 
 
 def print_page_report(report: PageReport, console: Console) -> None:
-    """Print the figures, and what was measured."""
+    """Print the web page benchmark's response times and costs."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     of_today = f"{report.trades_of_today:,} trades of today, {report.open_trades:,} of them open"
     title = f"{of_today}, and {report.older_trades:,} older ones"

@@ -1,6 +1,6 @@
-"""The node that is measured: put together as the daemon does it, with one link of the bench for all clients.
+"""The benchmarked node, composed as the daemon does it, with one stub link for all clients.
 
-Bytes are handed to what the link was given to receive with; what the delivery queue hands to it is counted.
+Messages go straight to the link's receive callback, and deliveries are only counted.
 """
 
 import asyncio
@@ -24,7 +24,7 @@ RUN_SECONDS_MAX = 120.0
 
 
 class BenchLink(Link):
-    """Hands in arrivals, takes deliveries and counts them."""
+    """A stub link through which the benchmark submits messages, and which counts deliveries."""
 
     def __init__(self) -> None:
         self.taken = 0
@@ -33,13 +33,13 @@ class BenchLink(Link):
 
     @override
     async def run(self, receive: Receive) -> None:
-        """See Link."""
+        """Publish the node's `receive` callback, and wait until cancelled."""
         self.receive.set_result(receive)
         await asyncio.Event().wait()
 
     @override
     async def send(self, delivery: Delivery) -> None:
-        """Count it."""
+        """Count the delivery and discard it."""
         del delivery
         self.taken += 1
         self.more.set()
@@ -53,9 +53,9 @@ async def running(
     ledger: JetStreamLedger,
     settings: NodeSettings | None = None,
 ) -> AsyncIterator[BenchLink]:
-    """Run the node meanwhile, on a store and a ledger that are open; its link, once it receives.
+    """Run a node on an open store and ledger within the context; yield its link once it is ready.
 
-    settings: the usual ones, unless others are given.
+    settings: None for the benchmark's defaults.
     """
     link = BenchLink()
     node = compose.serve(
@@ -75,7 +75,7 @@ async def running(
 
 
 async def pass_through(link: BenchLink, store: Store, pairs: Sequence[tuple[Arrival, Arrival]]) -> None:
-    """Hand in all messages, both clients at once; return when the last answer is marked as delivered."""
+    """Submit both sides' messages concurrently, and wait until every answer is marked as delivered."""
     wanted = link.taken + 2 * len(pairs) * ANSWERS_PER_MESSAGE
     receive = link.receive.result()
     async with asyncio.timeout(RUN_SECONDS_MAX), asyncio.TaskGroup() as group:
@@ -90,9 +90,10 @@ async def pass_through(link: BenchLink, store: Store, pairs: Sequence[tuple[Arri
 async def pass_alone(
     link: BenchLink, store: Store, pairs: Sequence[tuple[Arrival, Arrival]]
 ) -> list[tuple[float, float]]:
-    """Hand in one message after the other, each when nothing else is left to do.
+    """Submit the messages one at a time, each when the node is idle.
 
-    Of each trade: seconds from the first message to its answer, and from the second to the result at both.
+    Return for each trade the seconds from the first message to its answer, and from the second to both
+    results.
     """
     return [
         (await _alone(link, store, first, 1), await _alone(link, store, second, 2 * ANSWERS_PER_MESSAGE - 1))

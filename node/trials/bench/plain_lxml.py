@@ -1,7 +1,7 @@
-"""What lxml alone takes for the same setr.027: parsing, validation by a schema, and what each element holds.
+"""The lxml baseline for setr.027: parsing, schema validation, and reading every element.
 
-The schema is that of iso20022.org where the operator has it, else one of the same elements and rules, written
-from the tables of the format.
+The schema is that of iso20022.org if the operator has it, or else an equivalent one generated from the
+format's tables.
 """
 
 import json
@@ -28,7 +28,7 @@ _FACETS = {
 
 
 def lxml_reader(raw: bytes, schemas: Path | None) -> Callable[[], object]:
-    """Reads a file of setr.027 with their headers, ready to be done often."""
+    """Return a function that parses and validates a setr.027 file with plain lxml, for repeated timing."""
     checked = {
         f"{{{NAMESPACE}{message}}}{root}": _schema(message, schemas) for message, root in _CHECKED.items()
     }

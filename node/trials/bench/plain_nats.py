@@ -1,9 +1,9 @@
-"""What nats alone does with the same bytes on the same servers: each body one message of a stream.
+"""The plain NATS baseline: the same bytes on the same servers, each body as one stream message.
 
     async with plain_stream(server, members) as plain: ...      await plain.publish(bodies, in_flight)
 
-The stream has as many copies as the ledger's, and its leader on the same server, so that neither has a
-shorter way.
+The stream has as many replicas as the ledger's and its leader on the same server, so that neither has a
+shorter path.
 """
 
 import asyncio
@@ -27,14 +27,14 @@ _LOOK_SECONDS = 0.1
 
 
 class PlainStream:
-    """A stream beside the ledger's, and a connection to publish on."""
+    """A plain JetStream stream beside the ledger's, used as the benchmark's baseline."""
 
     def __init__(self, client: Client) -> None:
         self._client = client
         self._contexts: dict[int, JetStreamContext] = {}
 
     async def publish(self, bodies: Sequence[bytes], in_flight: int) -> float:
-        """Publish with up to `in_flight` messages that are not acknowledged yet; messages per second."""
+        """Publish with up to `in_flight` unacknowledged messages, and return the messages per second."""
         if in_flight not in self._contexts:
             self._contexts[in_flight] = self._client.jetstream(
                 timeout=ANSWER_SECONDS, publish_async_max_pending=in_flight
@@ -52,7 +52,7 @@ class PlainStream:
 
 @asynccontextmanager
 async def plain_stream(server: EmbeddedServer, members: int) -> AsyncIterator[PlainStream]:
-    """Make the stream, with its leader where the ledger's is; that one must be there."""
+    """Create the baseline stream, led by the same server as the ledger's stream, which must exist."""
     client = await nats.connect(server.url, user=server.user, password=server.password)
     try:
         await client.jetstream().add_stream(

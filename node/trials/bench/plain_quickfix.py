@@ -1,4 +1,4 @@
-"""What quickfix alone takes to parse and validate the same messages and to hand out the same fields."""
+"""The plain quickfix baseline: parsing and validating the same messages, and reading the same fields."""
 
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -29,7 +29,7 @@ _GROUPS: dict[str, tuple[Any, ...]] = {
 
 
 def quickfix_seconds(arrivals: Sequence[Arrival]) -> float:
-    """Parsing with validation by quickfix and reading the same fields, for each message."""
+    """Return the CPU seconds per message that quickfix needs to parse, validate and read the fields."""
     dictionary = quickfix.DataDictionary(str(installed()))
     texts = [arrival.raw.decode() for arrival in arrivals]
 
@@ -41,7 +41,7 @@ def quickfix_seconds(arrivals: Sequence[Arrival]) -> float:
 
 
 def quickfix_reader(raw: bytes) -> Callable[[], object]:
-    """The same with one message, ready to be done often."""
+    """Return a function that parses and reads one message with plain quickfix, for repeated timing."""
     return partial(_read, raw.decode(), quickfix.DataDictionary(str(installed())))
 
 

@@ -1,6 +1,6 @@
-"""Nodes with one process, two and so on, in turns: how fast each is, and which process has most to do.
+"""Benchmark of nodes with one, two and more processes: their throughput and their busiest process.
 
-Then messages that come alone: several processes must not make them slower.
+It also times single messages, which extra processes must not slow down.
 """
 
 import math
@@ -37,7 +37,7 @@ MESSAGES_ALONE = 100  # in a round
 
 
 class ProcessesOptions(BenchFigures):
-    """What to measure. processes: the most that a node has. The others: see BesideOptions."""
+    """Options of the multi-process benchmark. processes: the most per node. Others: see BesideOptions."""
 
     processes: Annotated[int, Field(ge=2, le=PROCESSES_MAX)] = 4
     funds: Annotated[int, Field(ge=1, le=FUNDS_MAX)] = FUNDS
@@ -48,14 +48,14 @@ class ProcessesOptions(BenchFigures):
 
 
 class WaitFigures(BenchFigures):
-    """How long clients wait, of all messages that came alone."""
+    """The median and 99th percentile of a client's wait for messages sent singly to an idle node."""
 
     median_milliseconds: float
     p99_milliseconds: float
 
 
 class NodeFigures(SideFigures):
-    """A node with so many processes. rate, busiest: to those of the node with one process, round by round."""
+    """The results of a node with a given process count. rate, busiest: relative to one process."""
 
     slowest_messages_per_second: float
     fastest_messages_per_second: float
@@ -66,7 +66,7 @@ class NodeFigures(SideFigures):
 
 
 class ProcessesReport(BenchFigures):
-    """All of it. processors: of this machine."""
+    """The multi-process benchmark's report. processors: the machine's CPU count."""
 
     measured: str
     processors: int
@@ -79,7 +79,7 @@ class ProcessesReport(BenchFigures):
 
 
 def measured_processes(folder: Path, options: ProcessesOptions, progress: Progress) -> Found:
-    """All figures of the report by name."""
+    """Run the multi-process benchmark, and return its report's fields except the total duration."""
     count, alone = (QUICK_MESSAGES, 2) if options.quick else (options.messages, MESSAGES_ALONE)
     rounds = 1 if options.quick else options.runs
     sides = [
@@ -124,7 +124,7 @@ def _waits(seconds: Sequence[float]) -> Found:
 
 
 def print_processes_report(report: ProcessesReport, console: Console) -> None:
-    """Print one column for each node."""
+    """Print the multi-process benchmark's report, one column for each node."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     each = f"{report.messages_per_run} messages with {report.funds_per_message} funds"
     title = f"{report.runs} rounds of {each}, on {report.processors} cores"

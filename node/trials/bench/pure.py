@@ -1,6 +1,6 @@
-"""Steps without input or output, each done alone: reading, the cryptography, the tree, attestations.
+"""Microbenchmarks of steps without I/O: parsing, cryptography, the Merkle tree and attestations.
 
-What is done to many entries at once is done to batches of `BATCH`, and told for one entry.
+Steps that handle many entries at once run on batches of `BATCH`, and are reported per entry.
 """
 
 import datetime
@@ -47,19 +47,19 @@ SUMS = {
 
 @dataclass(frozen=True, slots=True)
 class Sealing:
-    """What the bench seals: messages of one relationship, under a secret that is on no ledger."""
+    """Plaintexts of one relationship for the benchmark to seal, with a secret that is on no ledger."""
 
     scene: BenchNetwork
     secret: DaySecret
     plaintexts: list[bytes]
 
     def entries(self) -> list[bytes]:
-        """The messages, sealed anew."""
+        """Seal the plaintexts afresh, and return the encoded ledger entries."""
         return [encode_entry(seal(self.secret, SP, plaintext)) for plaintext in self.plaintexts]
 
 
 def reading_seconds(clients: dict[str, Client], arrivals: Sequence[Arrival]) -> float:
-    """From native text to validated canonical messages, for each message."""
+    """Return the CPU seconds per message from native text to validated canonical messages."""
 
     def work() -> None:
         for arrival in arrivals:
@@ -73,7 +73,7 @@ def reading_seconds(clients: dict[str, Client], arrivals: Sequence[Arrival]) -> 
 
 
 def sealing(scene: BenchNetwork, arrivals: Sequence[Arrival]) -> Sealing:
-    """The plaintexts of `arrivals`, and a secret for them."""
+    """Parse `arrivals` into canonical plaintexts, and create a day secret to seal them with."""
     parser, clients = Parser(Directory(scene.network)), clients_of(scene)
     items = [parser.items(clients[a.client], "0" * 64, a.raw)[0] for a in arrivals]
     ready = [item for item in items if isinstance(item, Ready)]
@@ -82,7 +82,7 @@ def sealing(scene: BenchNetwork, arrivals: Sequence[Arrival]) -> Sealing:
 
 
 def part_seconds(of: Sealing, parts: Sequence[str] = tuple(PARTS)) -> dict[str, float]:
-    """Processor seconds of each part for one entry, measured once. of: at most a block full."""
+    """Measure the CPU seconds per entry of each step in `parts`. of: at most one block of entries."""
     with closing(memory_tree()) as tree:
         work = _cryptography(of) | _tree(of, partial(append, tree), partial(root, tree)) | _attesting(of)
         return {part: seconds_each(work[part], len(of.plaintexts)) for part in parts}

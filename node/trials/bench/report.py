@@ -1,4 +1,4 @@
-"""What a measurement is asked for, what it finds, and how that is printed: units come last."""
+"""Options, report and printing of the whole-node benchmark. Field names end in their unit."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -40,18 +40,17 @@ ROUND_FROM = 100  # decimals of larger figures say nothing
 
 
 class BenchFigures(BaseModel):
-    """Base of all figures."""
+    """Base class of the immutable option and report models of all benchmarks."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
 
 class BenchOptions(BenchFigures):
-    """What to measure.
+    """Options of the whole-node benchmark.
 
-    messages: in one run, half of them the broker's. funds: of each message. runs: of which the median is
-    told. members: of the network, all on this machine; the first one's node is measured. folder: where to
-    keep the files meanwhile; None for the system's temporary folder, whose disk is then what is measured.
-    quick: a few messages in one run, to see that it works.
+    messages: per run, half of them the broker's. funds: per message. runs: their median is reported. members:
+    all local; the first one's node is measured. folder: for temporary files, and so the disk measured; None
+    for the system's temporary folder. quick: a smoke test.
     """
 
     messages: Annotated[int, Field(ge=2, le=100_000)] = 500
@@ -63,7 +62,7 @@ class BenchOptions(BenchFigures):
 
 
 class ProcessFigures(BenchFigures):
-    """Processor time of one process for a message; and as a multiple of what QuickFIX takes to parse it."""
+    """One process's CPU time per message, also as a multiple of QuickFIX's time to parse it."""
 
     name: str
     processor_microseconds: float
@@ -71,7 +70,7 @@ class ProcessFigures(BenchFigures):
 
 
 def process_figures(seconds: Mapping[str, float], plain: float) -> tuple[ProcessFigures, ...]:
-    """Of each process and of all together. plain: seconds that QuickFIX takes."""
+    """Build the CPU figures of each process and of their total. plain: QuickFIX's seconds per message."""
     return tuple(
         ProcessFigures(name=name, processor_microseconds=1e6 * took, to_plain_quickfix_ratio=took / plain)
         for name, took in {**seconds, ALL: sum(seconds.values())}.items()
@@ -79,7 +78,7 @@ def process_figures(seconds: Mapping[str, float], plain: float) -> tuple[Process
 
 
 class EndToEnd(BenchFigures):
-    """From raw FIX to native result. spread: the fastest run less the slowest, of the median."""
+    """A node's throughput from raw FIX to native result. spread: fastest less slowest run, of the median."""
 
     end_to_end_messages_per_second: float
     end_to_end_slowest_messages_per_second: float
@@ -91,7 +90,7 @@ class EndToEnd(BenchFigures):
 
 
 class Shares(BenchFigures):
-    """Each step's share of the processor time that one message takes, and that time."""
+    """Each processing step's share of a message's CPU time, and that time."""
 
     share_of_raw_store_percent: float
     share_of_decode_percent: float
@@ -122,7 +121,7 @@ class Shares(BenchFigures):
 
 
 class Limits(BenchFigures):
-    """What the libraries and the machine below allow, measured in the same run."""
+    """The speeds of plain quickfix, NATS and SQLite, and of isolated steps, measured in the same run."""
 
     plain_quickfix_parse_messages_per_second: float
     plain_quickfix_parse_microseconds: float
@@ -135,7 +134,7 @@ class Limits(BenchFigures):
 
 
 class Ratios(BenchFigures):
-    """Our own figures beside the limits."""
+    """Yakujo's figures as ratios to the plain quickfix, NATS and SQLite baselines."""
 
     fix_to_canonical_to_plain_quickfix_ratio: float
     end_to_end_to_plain_quickfix_ratio: float
@@ -146,7 +145,7 @@ class Ratios(BenchFigures):
 
 
 class BenchReport(Ratios, Limits, Shares, EndToEnd):
-    """All of it. measured: on what; not_measured: what a client sees besides."""
+    """The whole-node benchmark's report. measured, not_measured: what it covers and leaves out."""
 
     measured: str
     not_measured: str
@@ -161,7 +160,7 @@ class BenchReport(Ratios, Limits, Shares, EndToEnd):
 
 
 def print_report(report: BenchReport, console: Console) -> None:
-    """Print what was measured, the steps, the limits and the ratios."""
+    """Print the whole-node benchmark's throughput, steps, baselines and ratios."""
     console.print(f"Measured: {report.measured}.\nNot measured: {report.not_measured}.\n", soft_wrap=True)
     for part in (_end_to_end(report), _steps(report), _limits(report), _ratios(report)):
         console.print(part)
@@ -214,7 +213,7 @@ def _all(report: BenchReport, part: type[BenchFigures], title: str) -> Table:
 
 
 def table(title: str, first: str, *others: str) -> Table:
-    """An empty table; all columns but the first hold figures."""
+    """Build an empty console table whose columns after the first are right-aligned for numbers."""
     made = Table(title=title, title_justify="left")
     made.add_column(first)
     for name in others:
@@ -223,5 +222,5 @@ def table(title: str, first: str, *others: str) -> Table:
 
 
 def figure(value: float) -> str:
-    """Three digits that count, or more before the point; thousands set apart."""
+    """Format a number with three significant digits, or from 100 on as an integer with separators."""
     return f"{value:.3g}" if abs(value) < ROUND_FROM else f"{value:,.0f}"

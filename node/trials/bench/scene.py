@@ -1,8 +1,8 @@
-"""What is measured on: a trial network with a broker, investors and their funds, and their FIX messages.
+"""The benchmarks' trial network with a broker, investors and their funds, and its FIX messages.
 
-There is one investor, unless more are asked for: then they take turns. Each trade is a pair: the broker's
-AllocationReport (35=AS) with its figures for each fund, and the investor's AllocationInstruction (35=J) with
-the same figures (626=1). Every pair matches.
+There is one investor by default; several take turns. Each trade is a matching pair: the broker's
+AllocationReport (35=AS) with each fund's figures, and the investor's AllocationInstruction (35=J) with the
+same figures (626=1).
 """
 
 from collections.abc import Iterator, Sequence
@@ -49,7 +49,7 @@ _SECURITIES = {"7203": "JP3633400001", "6758": "JP3435000009", "9984": "JP343610
 
 @dataclass(frozen=True, slots=True)
 class BenchNetwork:
-    """A network of `members` SPs, of which the first serves all institutions, with its keys."""
+    """A benchmark's network, with the keys and clients of the first provider, which serves all firms."""
 
     network: Network
     ring: KeyRing
@@ -57,7 +57,7 @@ class BenchNetwork:
 
 
 def make_scene(folder: Path, members: int, funds: int = FUNDS, investors: int = 1) -> BenchNetwork:
-    """Make the members' keys below `folder`, and the network, in which each investor has so many funds."""
+    """Create a benchmark network with its keys below `folder`. funds: per investor."""
     names = [f"sp{number + 1}" for number in range(members)]
     sides = (BROKER, *_INVESTORS[:investors])
     leis = [_LEIS[side] for side in sides]
@@ -71,13 +71,13 @@ def make_scene(folder: Path, members: int, funds: int = FUNDS, investors: int = 
 
 
 def settings_of(scene: BenchNetwork, folder: Path) -> NodeSettings:
-    """What the node.toml of the measured node would say; the bench opens the ledger itself."""
+    """Build the benchmarked node's settings, with a dummy ledger since the benchmark opens its own."""
     unused = ExternalLedger(kind="external", servers=("-",), user="-", password_file=Path("unused"))
     return NodeSettings(sp=SP, data_folder=folder / SP, ledger=unused, clients=scene.clients, processes=1)
 
 
 def clients_of(scene: BenchNetwork) -> dict[str, Client]:
-    """The clients as the node makes them."""
+    """Build the benchmark network's clients as a node would, by name."""
     return {settings.name: Client(settings, scene.network, None) for settings in scene.clients}
 
 
@@ -117,7 +117,7 @@ def _client(name: str) -> ClientSettings:
 
 
 class Messages:
-    """Writes the pairs, each with references of its own. funds: of each trade. investors: who take turns."""
+    """A generator of FIX message pairs with unique references. funds: per trade. investors: in rotation."""
 
     def __init__(self, funds: int = FUNDS, investors: int = 1) -> None:
         self._format = FixFormat(load(installed()))
@@ -126,9 +126,9 @@ class Messages:
         self._investors = _INVESTORS[:investors]
 
     def pairs(self, count: int, *, differ: bool = False) -> Iterator[tuple[Arrival, Arrival]]:
-        """The next `count` trades: what the broker says of each, and what the investor says.
+        """Yield the broker's and the investor's message for each of the next `count` trades.
 
-        differ: the investor has another commission, so the trade stays open.
+        differ: give the investor another commission, so that the trade mismatches.
         """
         for _ in range(count):
             self._number += 1

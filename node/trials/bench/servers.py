@@ -1,4 +1,4 @@
-"""The nats-servers of all members on this machine, as their daemons run them, and a ledger on them."""
+"""The local nats-servers of a benchmark's members, run as daemons run them, and a ledger on them."""
 
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
@@ -17,7 +17,7 @@ _CLUSTER_SECRET = "only-for-a-trial-network"  # noqa: S105 - guards a cluster on
 
 @asynccontextmanager
 async def servers(folder: Path, members: int) -> AsyncIterator[EmbeddedServer]:
-    """Run them below `folder`; the one of the measured node."""
+    """Run one nats-server per member below `folder`, and yield that of the benchmarked node."""
     ports = ports_in_a_row(3 * members)
     routes = [f"127.0.0.1:{port}" for port in ports[2::3]]
     made = [
@@ -44,7 +44,7 @@ async def servers(folder: Path, members: int) -> AsyncIterator[EmbeddedServer]:
 async def ledger_and_store(
     folder: Path, server: EmbeddedServer, members: int
 ) -> AsyncIterator[tuple[JetStreamLedger, Store]]:
-    """What the node keeps things in, opened."""
+    """Open the benchmarked node's ledger and store within the context."""
     settings = LedgerSettings(
         servers=(server.url,),
         user=server.user,

@@ -1,6 +1,6 @@
-"""Nodes that take turns with the same messages, so that all meet the same load of the machine.
+"""Benchmark nodes that alternate on the same messages, so that all meet the same machine load.
 
-Each has processes, Python and code of its own. Processor time decides, as other programs may run.
+Each has its own processes, Python and code. CPU time is compared, since other programs may be running.
 """
 
 import json
@@ -28,11 +28,11 @@ STOP_SECONDS_MAX = 600.0  # a full store is read once more when it is closed
 Progress = Callable[[str], None]
 Found = dict[str, Any]
 Node = Callable[[str], Any]
-"""Has a node do what a line says (node.trials.bench.one_node), and gives its answer."""
+"""A function that sends a command line to a node (node.trials.bench.one_node) and returns its response."""
 
 
 class Side(NamedTuple):
-    """A node to measure. older: messages in its store. investors: who trade with its one broker."""
+    """The setup of one node to compare. older: messages preloaded. investors: its broker's clients."""
 
     name: str
     python: Path = Path(sys.executable)
@@ -42,7 +42,7 @@ class Side(NamedTuple):
 
 
 class SideFigures(BenchFigures):
-    """One of the nodes: medians of its turns."""
+    """One compared node's throughput and CPU times, as medians of its rounds."""
 
     name: str
     messages_per_second: float
@@ -51,7 +51,7 @@ class SideFigures(BenchFigures):
 
 
 class RatioFigures(BenchFigures):
-    """The first to the other, round by round."""
+    """The median, lowest and highest per-round ratio of one node's figure to another's."""
 
     median_ratio: float
     lowest_ratio: float
@@ -62,7 +62,7 @@ class RatioFigures(BenchFigures):
 def nodes_of(
     folder: Path, sides: Sequence[Side], funds: int, progress: Progress, *, quick: bool
 ) -> Iterator[list[Node]]:
-    """Run a node of each side meanwhile, none of them new to its work."""
+    """Start and warm up one node for each of `sides`, and stop them when the context ends."""
     with ExitStack() as stack:
         nodes = []
         for number, side in enumerate(sides):
@@ -74,7 +74,7 @@ def nodes_of(
 
 
 def in_order(nodes: Sequence[Node], number: int, line: str) -> tuple[Any, ...]:
-    """What all answer in a round, one after the other; those first that were last in the round before."""
+    """Send `line` to each node in turn, backwards in odd rounds; return the responses in node order."""
     backwards = -1 if number % 2 else 1
     return tuple([node(line) for node in nodes[::backwards]][::backwards])
 
@@ -117,7 +117,7 @@ def _node(folder: Path, side: Side, funds: int) -> Iterator[Node]:
 
 
 def side_figures(name: str, turns: Sequence[Turn]) -> Found:
-    """SideFigures by name."""
+    """Summarize a node's rounds as the fields of SideFigures."""
     each = defaultdict[str, list[float]](list)
     for turn in turns:
         for process, seconds in turn["processor"].items():
@@ -132,7 +132,7 @@ def side_figures(name: str, turns: Sequence[Turn]) -> Found:
 
 
 def _process(name: str) -> str:
-    """What a process does; one_node names its program."""
+    """Return a process's role, given the program name that one_node reports."""
     if name == NODE:
         return WRITER
     program, _, number = name.partition(" ")
@@ -140,21 +140,21 @@ def _process(name: str) -> str:
 
 
 def ratio_of(turns: Sequence[tuple[Turn, Turn]], of: Callable[[Turn], float]) -> Found:
-    """RatioFigures by name."""
+    """Return the fields of RatioFigures for the figure `of`, from two nodes' paired rounds."""
     ratios = [of(own) / of(other) for own, other in turns]
     return {"median_ratio": median(ratios), "lowest_ratio": min(ratios), "highest_ratio": max(ratios)}
 
 
 def all_processes(turn: Turn) -> float:
-    """Processor time of a message."""
+    """Return a round's CPU seconds per message, summed over all of the node's processes."""
     return sum(turn["processor"].values()) / turn["messages"]
 
 
 def busiest_process(turn: Turn) -> float:
-    """The same of the process that has most to do."""
+    """Return a round's CPU seconds per message in the node's busiest process."""
     return max(turn["processor"].values()) / turn["messages"]
 
 
 def messages_per_second(turn: Turn) -> float:
-    """By the clock."""
+    """Return a round's messages per second of elapsed time."""
     return turn["messages"] / turn["seconds"]

@@ -1,6 +1,6 @@
-"""Three nodes under an even load for an hour: whether memory, open files and latency stay as they were.
+"""The soak test: whether three nodes' memory, open files and latency stay flat under an hour's load.
 
-The demo's firms trade, and one more that uses the API, so that every kind of client takes part.
+The demo's firms trade, plus one that uses the API, so that every kind of client takes part.
 """
 
 import asyncio
@@ -20,7 +20,7 @@ from node.trials.demo.scenario import Scenario
 from node.trials.demo.stage import Demo
 
 WARM_UP_TRADES: Final = 800
-"""Until then the nodes' caches of their stores fill up, up to 64 MiB each."""
+"""The trades before measuring starts, while the nodes' store caches fill, up to 64 MiB each."""
 WARM_UP_PER_SECOND: Final = 2.0
 WORK_EVERY_SECONDS: Final = 2.0
 SAMPLE_SECONDS: Final = 60.0
@@ -38,7 +38,7 @@ Progress = Callable[[str], None]
 async def measured_soak(
     folder: Path, options: SoakOptions, progress: Callable[[str], None]
 ) -> dict[str, Any]:
-    """All figures of the report by name."""
+    """Run the soak test, and return its report's fields except the total duration."""
     end_on_signals()
     minutes, warm_up = options.minutes, WARM_UP_TRADES
     if options.quick:
@@ -71,7 +71,7 @@ async def measured_soak(
 
 
 class Trading:
-    """The load: trades at an even pace, each begun whether or not those before are answered."""
+    """A load generator that starts trades at a steady rate, without waiting for earlier answers."""
 
     def __init__(self, demo: Demo, options: SoakOptions) -> None:
         self.demo = demo
@@ -81,7 +81,7 @@ class Trading:
         self._blocks = endless(options.seed, EVERY_GUEST)
 
     async def run(self, warm_up: int) -> None:
-        """Trade until it is over, and go on where it was before; so many trades come first, more quickly."""
+        """Send trades until `is_over`, resuming after any earlier run; the first `warm_up` go faster."""
         loop = asyncio.get_running_loop()
         due = loop.time()
         async with asyncio.TaskGroup() as group:
@@ -126,7 +126,7 @@ async def _samples(
 
 
 def _keep(file: Path, names: tuple[str, ...], row: dict[str, object], *, is_first: bool) -> None:
-    """Add a sample to the table: so a soak that is cut off leaves what it has found."""
+    """Append a sample to the CSV table, so that an interrupted soak test keeps its results."""
     with file.open("w" if is_first else "a", newline="", encoding="utf-8") as opened:
         writer = csv.DictWriter(opened, names, extrasaction="ignore")
         if is_first:

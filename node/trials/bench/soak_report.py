@@ -1,4 +1,4 @@
-"""How a soak is asked for, what it finds, and whether its last minutes are like its first."""
+"""Options and report of the soak test, and the comparison of its last minutes with its first."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
@@ -26,10 +26,10 @@ _HEADING: Final = (
 
 
 class SoakOptions(BenchFigures):
-    """What to measure.
+    """Options of the soak test.
 
-    minutes: after the warm-up. table: a file that gets a row with each sample. folder: where to keep the
-    nodes' files meanwhile. quick: a few trades, to see that it works.
+    minutes: after the warm-up. table: a CSV file that gets one row per sample. folder: for the nodes'
+    temporary files. quick: a smoke test.
     """
 
     minutes: Annotated[float, Field(gt=0, le=100_000)] = 60.0
@@ -41,9 +41,9 @@ class SoakOptions(BenchFigures):
 
 
 class Compared(BenchFigures):
-    """A figure in the first and in the last minutes, each the median of their samples.
+    """One metric's median in the first and in the last minutes of a soak test.
 
-    is_alike: whether the last one is not larger than the first one allows.
+    is_alike: the last value has not grown beyond its tolerance.
     """
 
     name: str
@@ -53,7 +53,7 @@ class Compared(BenchFigures):
 
 
 class SoakReport(BenchFigures):
-    """All of it. deviations: answers that were missing, wrong or told twice. is_alike: all of it is."""
+    """The soak test's report. deviations: missing, wrong or duplicate answers. is_alike: nothing grew."""
 
     measured: str
     trades: int
@@ -66,12 +66,12 @@ class SoakReport(BenchFigures):
 
     @property
     def is_sound(self) -> bool:
-        """Whether all is alike, and every message was answered as it must be."""
+        """Whether no metric grew beyond its tolerance, and every message was answered as expected."""
         return self.is_alike and not self.deviations
 
 
 def compared(samples: Sequence[Sample]) -> Iterator[Compared]:
-    """The last minutes beside the first ones."""
+    """Compare each metric's median in the last minutes of a soak test with that in the first."""
     size = max(1, len(samples) // WINDOW_SHARE)
     told = [sample for sample in samples if sample.result.count] or samples
     windows = told[:size], told[-size:]
@@ -99,17 +99,17 @@ def _processor(sample: Sample) -> float:
 
 
 def _by_work(name: str, key: str) -> Callable[[Sample], float]:
-    """A latency as a multiple of the time that the work of a fixed size took: other programs slow both."""
+    """Return a latency as a multiple of the fixed calibration work's time; other programs slow both."""
     return lambda sample: float(getattr(getattr(sample, name), key)) / sample.work_milliseconds
 
 
 def heading() -> Iterable[str]:
-    """What stands above the lines."""
+    """Return the column headings of the soak test's progress lines."""
     return _HEADING
 
 
 def line(sample: Sample) -> str:
-    """A sample for people, while the soak runs."""
+    """Format a sample as one progress line of the soak test."""
     first, result = sample.first_answer, sample.result
     return (
         f"{sample.minutes:5.1f} {first.median_milliseconds:8.0f} {first.p99_milliseconds:6.0f}"
@@ -121,7 +121,7 @@ def line(sample: Sample) -> str:
 
 
 def columns(sample: Sample) -> Iterator[tuple[str, object]]:
-    """A sample as a row of the table: each figure with the name of its column."""
+    """Yield a sample's column names and values for the soak test's CSV table."""
     for name, value in sample.model_dump().items():
         if isinstance(value, dict):
             yield from ((f"{name}_{key}", figures) for key, figures in value.items())
@@ -133,7 +133,7 @@ def columns(sample: Sample) -> Iterator[tuple[str, object]]:
 
 
 def print_soak_report(report: SoakReport, console: Console) -> None:
-    """Print the first minutes beside the last, and what was not answered as it must be."""
+    """Print the soak test's first and last minutes side by side, and any unexpected answers."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     title = f"The first and the last {report.window_minutes:g} minutes; medians of their samples"
     found = table(title, "", "first", "last", "alike")

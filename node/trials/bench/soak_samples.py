@@ -1,6 +1,6 @@
-"""What a soak notes once a minute: the nodes' processes, disk and latency, and how busy the machine is.
+"""The soak test's samples, one a minute: the nodes' processes, disk and latency, and the machine's load.
 
-The work of a fixed size tells of the machine: where it takes longer, other programs do, and so does latency.
+A fixed calibration loop shows the machine's load: when other programs slow it down, latency suffers too.
 """
 
 import math
@@ -27,7 +27,7 @@ MICROSECONDS: Final = 1_000_000
 
 
 class ProcessSample(BenchFigures):
-    """A process of a node. memory: its own, not what it shares. processor_seconds: since the last sample."""
+    """One node process in a soak sample. memory: unshared. processor_seconds: since the last sample."""
 
     name: str
     memory_megabytes: float
@@ -36,7 +36,7 @@ class ProcessSample(BenchFigures):
 
 
 class Latency(BenchFigures):
-    """Of so many answers."""
+    """The count, median and 99th percentile of the answer latencies in a soak sample."""
 
     count: int
     median_milliseconds: float
@@ -44,11 +44,11 @@ class Latency(BenchFigures):
 
 
 class Sample(BenchFigures):
-    """What was noted at one moment, of the time since the last one.
+    """The soak test's measurements for the interval since the previous sample.
 
-    first_answer: from the arrival of a message until its client has the first answer. result: from the
-    arrival of the message that completes a trade until each client has the result. work: of a fixed size, on
-    the clock and of the processor. processor_milliseconds: of all nodes. disk: their data folders.
+    first_answer: from a message's arrival to its first answer. result: from the arrival that completes a
+    trade until each client has the result. work: elapsed and CPU time of the calibration loop.
+    processor_milliseconds: of all nodes. disk: their data folders.
     """
 
     minutes: float
@@ -65,7 +65,7 @@ class Sample(BenchFigures):
 
 @dataclass(slots=True)
 class Sampler:
-    """Takes samples of running nodes."""
+    """A collector of resource and latency samples from the soak test's running nodes."""
 
     providers: Iterable[Provider]
     began: float = field(default_factory=time.time)
@@ -76,14 +76,14 @@ class Sampler:
     _processor: dict[tuple[str, int], float] = field(default_factory=dict)
 
     def do_work(self) -> None:
-        """Do the work of a fixed size, and note how long it took."""
+        """Run a fixed-size loop and record its duration, as a measure of the machine's load."""
         began, processor, total = time.perf_counter(), time.thread_time(), 0
         for number in range(WORK_STEPS):
             total += number & 7
         self.work.append((time.perf_counter() - began, time.thread_time() - processor))
 
     def sample(self, trades: int) -> Sample:
-        """What there is to note now. trades: since the last time."""
+        """Take a sample for the interval since the last one. trades: the number started in it."""
         since, self._since = self._since, time.time()
         window = round(since * MICROSECONDS), round(self._since * MICROSECONDS)
         first, results = self._latencies(window)
@@ -127,7 +127,7 @@ class Sampler:
         )
 
     def _latencies(self, window: tuple[int, int]) -> tuple[list[int], list[int]]:
-        """Microseconds until first answers, and until results, of what clients were told in a window."""
+        """Return the microseconds until first answers and until results, for deliveries in a time window."""
         first: list[int] = []
         told: list[tuple[int, int]] = []
         for provider in self.providers:
@@ -150,7 +150,7 @@ def _first_answers(connection: sqlite3.Connection, raw: int, window: tuple[int, 
 
 
 def _caused(connection: sqlite3.Connection, raw: int, sp: str) -> dict[int, int]:
-    """When the messages arrived that stand on the ledger, by position."""
+    """Return the arrival time of each message on the ledger, by position."""
     query = (
         "SELECT said.position, raw.received FROM raw JOIN submission ON submission.raw = raw.id"
         " JOIN said ON said.source = submission.source AND said.sp = ? WHERE raw.id > ?"
@@ -159,7 +159,7 @@ def _caused(connection: sqlite3.Connection, raw: int, sp: str) -> dict[int, int]
 
 
 def _told(connection: sqlite3.Connection, number: int, window: tuple[int, int]) -> list[tuple[int, int]]:
-    """The position that caused a result, and when a client had it."""
+    """Return the position that caused each result, and when it was delivered."""
     query = (
         "SELECT outcome.position, delivery.delivered FROM delivery JOIN outcome"
         " ON outcome.id = delivery.outcome WHERE delivery.number > ? AND outcome.kind = 'result'"

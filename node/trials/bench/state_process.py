@@ -1,4 +1,4 @@
-"""A state that is measured, in a process of its own, as a node has one: no other is in its way."""
+"""A matching state for the benchmark, in its own process so that other states do not affect it."""
 
 import json
 import multiprocessing
@@ -15,9 +15,9 @@ from node.trials.bench.open_state import OpenState, open_state, plaintexts
 
 
 class StateProcess:
-    """A store in which so many funds are open, and the contract on it. Use as a context manager.
+    """A subprocess that matches trades on a store with `open_funds` open funds; a context manager.
 
-    described: how the store was found once it was filled.
+    described: the store's size once it was filled.
     """
 
     def __init__(self, path: Path, open_funds: int) -> None:
@@ -35,9 +35,9 @@ class StateProcess:
         self._process.shutdown()
 
     def match(self, funds: int, trades: int) -> tuple[int, dict[str, float], float]:
-        """Have both sides speak of so many new trades of so many funds: as OpenState.match.
+        """Match both sides of `trades` new trades of `funds` funds, and return what OpenState.match does.
 
-        Also the processor seconds that plain JSON takes for the same bytes.
+        The third value is the CPU seconds that plain JSON parsing takes for the same bytes.
         """
         return self._process.submit(_match, funds, trades).result()
 

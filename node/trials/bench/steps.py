@@ -1,7 +1,7 @@
-"""Where the processor's time goes: each step of a message's way, timed by wrapping what the node calls.
+"""CPU profiling of each step of a message's path, by wrapping the functions that the node calls.
 
-The node knows nothing of it: while `timed` holds, what `TIMED` names has a wrapper around it. A step's time
-is its thread's processor time less that of steps within it, so that neither waiting nor other threads count.
+The node is unchanged: within `timed`, the functions in `TIMED` are wrapped. A step's time is its thread's CPU
+time less that of nested steps, so that neither waiting nor other threads count.
 """
 
 import threading
@@ -70,7 +70,7 @@ JOBS = {
 
 
 class Steps:
-    """Collects processor time by step, and how long each block was under way; both in seconds."""
+    """A collector of CPU seconds by processing step, and of each block's seconds in flight."""
 
     def __init__(self) -> None:
         self._own = threading.local()
@@ -78,7 +78,7 @@ class Steps:
         self.waits: list[float] = []
 
     def around(self, step: str, call: Callable[..., Result]) -> Callable[..., Result]:
-        """`call`, timed as `step`."""
+        """Wrap `call` so that its CPU time counts towards `step`."""
 
         def timed(*arguments: Any, **named: Any) -> Result:
             inner, totals = self._of_thread()
@@ -95,12 +95,12 @@ class Steps:
         return timed
 
     def totals(self) -> dict[str, float]:
-        """The seconds so far."""
+        """Return the CPU seconds of each step so far, summed over all threads."""
         steps = dict.fromkeys(step for totals in self._totals for step in totals)
         return {step: sum(totals[step] for totals in self._totals) for step in steps}
 
     def _of_thread(self) -> tuple[list[float], "defaultdict[str, float]"]:
-        """The thread's steps under way, as the time of what lies within each, and its totals."""
+        """Return this thread's stack of nested-step times, and its totals."""
         if not hasattr(self._own, "inner"):
             self._own.inner, self._own.totals = [], defaultdict(float)
             self._totals.append(self._own.totals)
@@ -109,7 +109,7 @@ class Steps:
 
 @contextmanager
 def timed(steps: Steps) -> Iterator[None]:
-    """Time all nodes of this process meanwhile."""
+    """Record the step times of all nodes in this process into `steps`, within the context."""
     before = [(owner, name, getattr(owner, name)) for owner, names in TIMED for name in names]
     before += [(Publisher, "_publish", Publisher._publish), (Store, "write", Store.write)]
     try:

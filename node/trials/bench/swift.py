@@ -1,7 +1,7 @@
-"""How long the ISO 20022 and SWIFT MT messages of one trade take from their bytes to canonical messages.
+"""Benchmark of parsing one trade's ISO 20022 and SWIFT MT messages from bytes to canonical messages.
 
-Beside them, in turns, lxml alone reads the ISO 20022 messages: it parses them, validates them by their
-schemas and hands out each element's text and attributes.
+The baseline, run in alternation, is plain lxml: it parses the ISO 20022 messages, validates them against
+their schemas and returns each element's text and attributes.
 """
 
 from collections.abc import Callable
@@ -45,7 +45,7 @@ _BESIDE = {
 
 
 class SwiftOptions(BenchFigures):
-    """What to measure. quick: a single short round. schemas: the folder of the official ones, if there."""
+    """Options of the ISO 20022 and MT benchmark. quick: one short round. schemas: official XSD folder."""
 
     rounds: Annotated[int, Field(ge=1, le=100)] = 5
     quick: bool = False
@@ -53,7 +53,7 @@ class SwiftOptions(BenchFigures):
 
 
 class SwiftMessageFigures(BenchFigures):
-    """One trade in one kind of message; medians of the rounds, and the range of the ratio."""
+    """The parsing time of one trade in one message type against lxml: medians, and the ratio's range."""
 
     message: str
     messages: int
@@ -66,7 +66,7 @@ class SwiftMessageFigures(BenchFigures):
 
 
 class SwiftReport(BenchFigures):
-    """All of it."""
+    """The report of the ISO 20022 and SWIFT MT parsing benchmark, with one entry per message type."""
 
     measured: str
     rounds: int
@@ -75,7 +75,7 @@ class SwiftReport(BenchFigures):
 
 
 def measured_swift(options: SwiftOptions, progress: Callable[[str], None]) -> dict[str, object]:
-    """The figures of a report, but for how long it took."""
+    """Run the ISO 20022 and MT benchmark, and return its report's fields except the total duration."""
     trade = _trade()
     files = {kind: _file(writers, trade) for kind, (_, writers) in _MAPPINGS.items()}
     plain = lxml_reader(files["setr.027"][0], options.schemas)
@@ -93,7 +93,7 @@ def measured_swift(options: SwiftOptions, progress: Callable[[str], None]) -> di
 
 
 def print_swift_report(report: SwiftReport, console: Console) -> None:
-    """Print one row for each kind of message."""
+    """Print the ISO 20022 and MT benchmark's report, one row for each message type."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     title = f"Processor time of a trade, µs; at most {RATIO_MAX:.0f} times that of lxml"
     found = table(title, "", "messages", "bytes", "Yakujo", "lxml", "times", "range")

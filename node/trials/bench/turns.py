@@ -1,4 +1,4 @@
-"""Two ways to do the same work, timed in turns, so that both meet the same load of the machine."""
+"""Timing of two implementations of the same work in alternation, so both meet the same machine load."""
 
 import time
 from collections.abc import Callable, Mapping
@@ -6,7 +6,7 @@ from typing import TypeAlias
 
 Work: TypeAlias = Callable[[], object]
 Seconds: TypeAlias = tuple[float, float]
-"""Of ours and of the other, for one piece of work."""
+"""The CPU seconds of Yakujo and of the baseline, for one piece of work."""
 
 SLICES = 8  # in one round
 
@@ -19,7 +19,7 @@ def in_turns(
     *,
     quick: bool,
 ) -> dict[str, list[Seconds]]:
-    """The processor time of each kind of work, ours and the other, round by round."""
+    """Time Yakujo and the baseline alternately; return their CPU seconds by kind of work and round."""
     slices = 1 if quick else SLICES
     times: dict[str, list[Seconds]] = {kind: [] for kind in work}
     for number in range(1 if quick else rounds):

@@ -1,10 +1,10 @@
-"""The demo: three service providers on this machine; a broker and six asset managers confirm their trades.
+"""The demo: a broker and six asset managers confirm trades through three providers on this machine.
 
     report = run_demo(DemoOptions(blocks=200))
 
-Everything in it is the real thing: three daemons with a nats-server each, quickfix on both ends of each FIX
-session, files in folders, an MQTT broker. What is sent and what must be heard is made beforehand from a seed.
-A trust bank listens.
+Nothing is mocked: three daemons with a nats-server each, quickfix on both ends of each FIX session, files in
+folders, an MQTT broker. The messages and their expected answers are generated in advance from a seed. A trust
+bank receives drop copies.
 """
 
 import asyncio
@@ -45,10 +45,10 @@ __all__ = [
 
 @dataclass(frozen=True, slots=True)
 class DemoOptions:
-    """How the demo is to run.
+    """Options of a demo run.
 
-    folder: where the nodes' and clients' files are made and kept; None: where they are removed at the end.
-    quiet: no progress is shown. pages: the providers serve their pages.
+    folder: where to keep the nodes' and clients' files; None for a temporary folder. quiet: show no progress.
+    pages: the providers serve their web pages.
     """
 
     blocks: int = 200
@@ -62,9 +62,9 @@ Stay = Callable[[DemoReport, Sequence[Provider]], None]
 
 
 def run_demo(options: DemoOptions, stay: Stay | None = None) -> DemoReport:
-    """Play the demo. Raises DemoError where it cannot be played at all.
+    """Run the demo and return its report. Raises DemoError if it cannot run at all.
 
-    stay: told how it went while all providers still run; they do until somebody presses Ctrl-C.
+    stay: called with the report while the providers still run; they then keep running until Ctrl-C.
     """
     if options.folder is not None:
         _make_empty(options.folder)
@@ -119,7 +119,7 @@ def _prepared(folder: Path, *, pages: bool) -> tuple[Provider, ...]:
 
 
 async def until_ended(demo: Demo) -> None:
-    """Return when somebody presses Ctrl-C. Raises DemoError where a provider ends by itself."""
+    """Wait until the user presses Ctrl-C. Raises DemoError if a provider exits first."""
     with suppress(asyncio.CancelledError):
         while True:
             demo.check()
@@ -127,7 +127,7 @@ async def until_ended(demo: Demo) -> None:
 
 
 def end_on_signals() -> None:
-    """Let a closed terminal or a `kill` end the demo as Ctrl-C does: with all that it has started."""
+    """Make SIGTERM and SIGHUP cancel the current task as Ctrl-C does, so that it stops its processes."""
     task = asyncio.current_task()
     assert task is not None
     for number in (signal.SIGTERM, signal.SIGHUP):
@@ -136,7 +136,7 @@ def end_on_signals() -> None:
 
 @contextmanager
 def quiet_logs() -> Iterator[None]:
-    """The clients' own links log here; what is not an error is no part of the show."""
+    """Log only errors within the context, so that the clients' links do not clutter the output."""
     before = structlog.get_config()
     configure_logging(level=LogLevel.ERROR)
     try:

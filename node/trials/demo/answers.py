@@ -1,7 +1,7 @@
-"""Native answers, read as the firms' own systems would read them: by the standards' codes and our layouts.
+"""Parsers for the native answers that the demo's clients receive.
 
-Every answer is read on its own terms, FIX by its tags, CSV by its columns, ISO 20022 by its elements; no
-mapping is used. An answer that is not sound in its own format is a fault of ours, and counts as one.
+Each answer is read without mappings, as a firm's own system would: FIX by tags, CSV by columns, ISO 20022 by
+elements. An answer that is invalid in its own format counts as a failure of the node.
 """
 
 import json
@@ -37,7 +37,7 @@ RECEIVED, REFUSED, PENDING, MISMATCHED, MATCHED, CANCELLED = (
 )
 COPY: Final = "copy"
 
-# What comes beside the answers that are counted: copies, and words on notices. Where each has its reference.
+# FIX messages not counted as answers (copies, acknowledgements of notices), with their reference's tag.
 _BESIDE = {"AK": "664", "AS": "755", "J": "70", "Q": "17", "AR": "571"}
 
 _DIFFERENCE = re.compile(r"(\w+): broker (.+?), investor (.+?)(?: \(.+\))?")  # the reason in parentheses
@@ -46,9 +46,9 @@ _CUT = re.compile(r"(\.\.\.|…)$")
 
 @dataclass(frozen=True, slots=True)
 class HeardAnswer:
-    """What one native answer says. id: its delivery. problems: of a refusal, as the client is shown them.
+    """The reference, status and details parsed from one native answer to a demo client.
 
-    cut: its text did not have room for all.
+    id: of the delivery. problems: of a rejection, as the client sees them. cut: the text was truncated.
     """
 
     id: str
@@ -60,16 +60,16 @@ class HeardAnswer:
 
 
 class UnsoundAnswerError(Exception):
-    """An answer breaks the rules of its own format; the message says which."""
+    """An answer to a demo client breaks a rule of its own format; the message says which."""
 
 
 def heard_in(client: str, native: Native) -> HeardAnswer:
-    """What `native` says to `client`. Raises UnsoundAnswerError."""
+    """Parse a native answer in the format that `client` uses. Raises UnsoundAnswerError."""
     return _READERS[client](native)
 
 
 def fix_fields(raw: bytes) -> tuple[str, dict[str, Any]]:
-    """The type and the fields of a FIX message that came. Raises UnsoundAnswerError."""
+    """Decode a received FIX message into its type and fields. Raises UnsoundAnswerError."""
     [decoded] = fix_format().decode(raw)
     _check(decoded)
     return decoded.message, decoded.fields
@@ -100,7 +100,7 @@ def _fix(native: Native) -> HeardAnswer:
 
 
 def _fix_status(message: str, fields: Fields) -> str:
-    """Status (AU 940, else 87) and match status (573): the latter is there once there is a counterpart."""
+    """Combine status (940 in AU, else 87) and match status (573, present once the trade is paired)."""
     compared = fields.get("573")
     if message == "AU":
         told = {"1": RECEIVED, "2": REFUSED, "3": MATCHED}[str(fields["940"])]
@@ -169,7 +169,7 @@ def _iso(native: Native) -> HeardAnswer:
 
 
 def _mt(native: Native) -> HeardAnswer:
-    """A file of status messages tells of one block: of all of its funds, or of those that have changed."""
+    """Parse a file of MT status messages, which covers all funds of one block or the changed ones."""
     decoded = mt_messages.decoded(native.raw)
     statuses: set[str] = set()
     blocks: set[str] = set()
@@ -195,7 +195,7 @@ def _mt(native: Native) -> HeardAnswer:
 
 
 def _records(native: Native) -> HeardAnswer:
-    """The first record of an answer file tells of the block."""
+    """Parse a fixed-width answer file, whose first record gives the block's status."""
     known = {
         "RECV": RECEIVED,
         "REJT": REFUSED,
@@ -209,7 +209,7 @@ def _records(native: Native) -> HeardAnswer:
 
 
 def _json(native: Native) -> HeardAnswer:
-    """What the other side says comes as it was said, without a status."""
+    """Parse a JSON answer. One without a status is a copy of the counterparty's message."""
     said = json.loads(native.raw)
     if "status" not in said:
         return HeardAnswer(native.id, said["reference"], COPY)
@@ -239,9 +239,9 @@ _READERS: Final[dict[str, Callable[[Native], HeardAnswer]]] = {
 
 
 def differences_in(text: str, account: str = BLOCK) -> Differences:
-    """The differences that a text tells in words: "block: price: broker 1, investor 2; fund F1: net: …".
+    """Parse the differences in a text like "block: price: broker 1, investor 2; fund F1: net: …".
 
-    What a text cut off tells is left out with the piece that it cut.
+    If the text is truncated, its last, incomplete piece is ignored.
     """
     found: Differences = {}
     scope = account

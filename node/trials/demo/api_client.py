@@ -1,4 +1,4 @@
-"""A firm that uses its provider's API: it posts what it says, and comes for its answers."""
+"""The demo client that posts submissions to its provider's HTTP API and polls for answers."""
 
 import asyncio
 import json
@@ -19,7 +19,7 @@ _TIMEOUT: Final = ClientTimeout(total=2 * POLL_SECONDS)
 
 
 class ApiClient:
-    """Each answer counts as taken once the client asks for the next one."""
+    """A simulated firm on the HTTP API. Polling for the next answer acknowledges the previous one."""
 
     def __init__(self, firm: Firm, provider: Provider, folder: Path) -> None:
         self.firm = firm
@@ -33,7 +33,7 @@ class ApiClient:
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
 
     async def run(self) -> None:
-        """Serve until cancelled."""
+        """Poll for answers until cancelled."""
         after = ""
         async with ClientSession(headers=self._headers, timeout=_TIMEOUT) as session:
             while True:
@@ -55,9 +55,9 @@ class ApiClient:
         return self._is_served
 
     async def send(self, sending: Sending) -> None:
-        """Post the message, again and again while the provider is away; the key has it count once.
+        """Post the message, retrying while the provider is down; the idempotency key makes it count once.
 
-        One after the other: the API takes only a few requests of a client at once.
+        Requests are sent one at a time, because the API limits a client's concurrent requests.
         """
         headers = {**self._headers, "Idempotency-Key": sending.name}
         async with self._in_turn, ClientSession(headers=headers, timeout=_TIMEOUT) as session:
@@ -73,7 +73,7 @@ class ApiClient:
                 await asyncio.sleep(AWAY_SECONDS)
 
     def heard(self) -> list[Native]:
-        """All answers that came, in order."""
+        """Return all answers received so far, in order."""
         return [Native(name, raw) for name, raw in self._heard.items()]
 
     def _take(self, answer: dict[str, Any]) -> None:

@@ -1,4 +1,4 @@
-"""The day's trades: figures drawn from a seed, each trade different from every other of its manager."""
+"""Random trade figures from a seed, each trade distinct from all others of its asset manager."""
 
 from dataclasses import dataclass, field
 from decimal import Decimal
@@ -15,13 +15,13 @@ LOTS_MAX: Final = 60
 
 @dataclass(slots=True)
 class Book:
-    """Draws trades. No two of one manager have the same security, side and quantity: none is ambiguous."""
+    """A source of random trades. No two of one manager share security, side and quantity."""
 
     random: Random
     _drawn: set[tuple[str, str, bool, int]] = field(default_factory=set)
 
     def figures(self, manager: Firm, *, order: str = "", funds_min: int = 1) -> DemoFigures:
-        """A trade as both sides should compute it. order: the order number that both know, if any."""
+        """Draw the correct figures of a new trade. order: the order number that both sides know, if any."""
         while True:
             figures = self._figures(manager, order, funds_min)
             key = (manager.letter, figures.security.isin, figures.buys, figures.quantity)

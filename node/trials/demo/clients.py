@@ -1,7 +1,7 @@
-"""The firms' own systems: FIX engines, and folders of files. Another is in node.trials.demo.mqtt_client.
+"""Simulated client systems of the demo's firms that use FIX or exchange files.
 
-A client sends what it is given, in order, through whatever happens to its provider, and keeps every native
-answer that it gets.
+A client sends its messages in order, retrying while its provider is down, and keeps every native answer that
+it receives.
 """
 
 import asyncio
@@ -24,19 +24,19 @@ AT_ONCE_MAX: Final = 32
 AWAY_SECONDS: Final = 0.1
 LOOK_SECONDS: Final = 0.5
 _NO_ANSWER: Final = re.compile(r"\.|\d{5}-")
-"""Names of files that are being written, and of a firm's own that came back unread: too large."""
+"""Names of files that are no answers: partly written ones, and input returned unread as too large."""
 
 
 @dataclass(frozen=True, slots=True)
 class Native:
-    """One native answer. id: as the client can tell it from others: FIX session and number, or file name."""
+    """One answer as a demo client received it. id: FIX session and sequence number, or file name."""
 
     id: str
     raw: bytes
 
 
 class DemoClient(Protocol):
-    """One firm's own system. answers: where what it heard can be looked at."""
+    """The interface of a simulated firm's system. answers: the paths that hold its received answers."""
 
     firm: Firm
     answers: tuple[Path, ...]
@@ -46,22 +46,22 @@ class DemoClient(Protocol):
         ...
 
     def is_ready(self) -> bool:
-        """Whether its provider serves it."""
+        """Return whether the provider is ready to serve this client."""
         ...
 
     async def send(self, sending: Sending) -> None:
-        """Hand over; returns when the message is on its way for good."""
+        """Send a message, and return once it has been handed over durably."""
         ...
 
     def heard(self) -> list[Native]:
-        """All native answers so far, in the order in which they came."""
+        """Return all native answers received so far, in order of arrival."""
         ...
 
 
 class DemoFixClient:
-    """A firm on its own quickfix engine, an initiator.
+    """A simulated firm that connects as a FIX initiator with its own quickfix engine.
 
-    replies: what the firm answers to a message by itself, such as an affirmation to a confirmation.
+    replies: builds the firm's automatic replies to a message, such as the affirmation of a confirmation.
     """
 
     def __init__(
@@ -95,7 +95,7 @@ class DemoFixClient:
 
     @property
     def engine_pid(self) -> int | None:
-        """The firm's own quickfix process."""
+        """The process id of the firm's quickfix engine."""
         return self._link.child_pid
 
     def is_ready(self) -> bool:
@@ -103,7 +103,7 @@ class DemoFixClient:
         return self._link.connected(self.firm.client)
 
     async def send(self, sending: Sending) -> None:
-        """Give the message to the engine, again and again while the provider is away."""
+        """Hand the message to the FIX engine, retrying while the provider is down."""
         delivery = Delivery(sending.name, self.firm.client, "message", sending.raw)
         while True:
             try:
@@ -114,11 +114,11 @@ class DemoFixClient:
                 return
 
     async def restart_numbers(self) -> str:
-        """Log on with sequence numbers from 1 on, for a provider that has lost the session; what is told."""
+        """Log on again from sequence number 1 after the provider lost the session; return the outcome."""
         return await self._link.order(self.firm.client, "reset")
 
     def heard(self) -> list[Native]:
-        """All messages that came, in the order of their numbers."""
+        """Return all FIX messages received so far, in sequence order."""
         return [Native(origin, raw) for origin, raw in self._heard.items()]
 
     async def _receive(self, arrival: Arrival) -> None:
@@ -137,9 +137,9 @@ class DemoFixClient:
 
 
 class DemoFolderClient:
-    """A firm that exchanges files with its provider.
+    """A simulated firm that exchanges files with its provider.
 
-    replies: what the firm answers to a file by itself, each with a name.
+    replies: builds the firm's automatic replies to a received file, each with a name.
     """
 
     def __init__(
@@ -156,7 +156,7 @@ class DemoFolderClient:
         self._sent = 0
 
     async def run(self) -> None:
-        """Reply to what comes until cancelled."""
+        """Send the automatic replies to received files until cancelled."""
         replied: set[str] = set()
         while True:
             for native in self.heard() if self.is_ready() else ():
@@ -171,7 +171,7 @@ class DemoFolderClient:
         return self._in.is_dir()
 
     async def send(self, sending: Sending) -> None:
-        """Write the file beside and rename it in, whole. Its number keeps the order, that of names."""
+        """Write the file atomically into the input folder, numbered so that names sort in sending order."""
         self._sent += 1
         file = self._in / f"{self._sent:05}-{sending.name}"
         temporary = file.with_name(f".{file.name}.tmp")
@@ -179,10 +179,10 @@ class DemoFolderClient:
         temporary.replace(file)
 
     def heard(self) -> list[Native]:
-        """All files that came back, in the order of their times.
+        """Return all answer files received so far, oldest first.
 
-        A folder read while files come may show one and not yet an earlier one: a second look shows all
-        that are as old as what the first has shown.
+        A scan during writing may show a file but miss an earlier one, so a second scan picks up every file
+        that is no newer than the newest of the first scan.
         """
         self._look()
         latest = max((time for time, _ in self._heard.values()), default=0)

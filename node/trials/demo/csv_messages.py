@@ -1,4 +1,4 @@
-"""What asset manager A's own system writes: CP932 CSV files with Japanese columns, a row per fund."""
+"""The CSV files of the demo's asset manager A: CP932, Japanese column names, one row per fund."""
 
 import csv
 import io
@@ -41,7 +41,7 @@ Row = dict[str, str]
 
 
 def rows(reference: str, figures: DemoFigures, *, remark: str = "") -> list[Row]:
-    """The rows of one block: how it is split, and what the manager has computed for each fund."""
+    """Build the CSV rows of one block: each fund's allocation and the amounts that the manager computed."""
     terms = _terms(reference, figures, remark)
     return [
         terms | _share(share, f"{reference}-{number}") for number, share in enumerate(figures.shares, start=1)
@@ -49,18 +49,18 @@ def rows(reference: str, figures: DemoFigures, *, remark: str = "") -> list[Row]
 
 
 def replacing(given: Iterable[Row], earlier: str) -> list[Row]:
-    """`given` as what takes the place of the block `earlier`."""
+    """Return the CSV rows marked as a replacement of the block whose reference is `earlier`."""
     return [row | {"処理区分": "訂正", "元参照番号": earlier} for row in given]
 
 
 def cancelling(given: list[Row], reference: str) -> list[Row]:
-    """What takes a block back, with a reference of its own: the block's first row is enough."""
+    """Build the single CSV row that cancels a block, under a new `reference`."""
     row = given[0]
     return [row | {"処理区分": "取消", "元参照番号": row["取引参照番号"], "取引参照番号": reference}]
 
 
 def written(given: Iterable[Row]) -> bytes:
-    """A file with these rows, its numbers grouped as spreadsheets do."""
+    """Encode the rows as a CP932 CSV file with a header line."""
     out = io.StringIO()
     writer: csv.DictWriter[str] = csv.DictWriter(out, COLUMNS, lineterminator="\r\n")
     writer.writeheader()
@@ -69,9 +69,9 @@ def written(given: Iterable[Row]) -> bytes:
 
 
 def packed(files: Iterable[Sending], blocks_max: int) -> Iterator[Sending]:
-    """Files of one block each put together to files of several, in order.
+    """Merge single-block CSV files, in order, into files of up to `blocks_max` blocks.
 
-    A reference stands in one file once; what has another header stays a file of its own.
+    A reference appears only once in a file; a file with a different header is not merged.
     """
     header = written([])
     bodies: dict[bytes, bytes] = {}
@@ -93,7 +93,7 @@ def packed(files: Iterable[Sending], blocks_max: int) -> Iterator[Sending]:
 
 
 def read(raw: bytes) -> Iterator[Row]:
-    """The rows of a file that came back."""
+    """Parse the rows of a CSV answer file."""
     return csv.DictReader(io.StringIO(raw.decode(ENCODING), newline=""))
 
 

@@ -1,6 +1,6 @@
-"""The firms' custodians, and the books that say where each fund's securities lie.
+"""The custodians and SSIs of the demo's firms, and checks of the settlement instructions they receive.
 
-Each firm has one custodian: the broker's reads SWIFT MT, those of the asset managers ISO 20022.
+Each firm has one custodian: the broker's reads SWIFT MT, the asset managers' read ISO 20022.
 """
 
 import asyncio
@@ -63,7 +63,7 @@ _ISO: Final = re.compile(
 
 
 class Instruction(NamedTuple):
-    """What a custodian is told of a fund's part of a trade."""
+    """The key figures of a settlement instruction that a custodian receives for one allocation."""
 
     client: str
     receives: bool
@@ -73,12 +73,12 @@ class Instruction(NamedTuple):
 
 
 def custodian_name(firm: Firm) -> str:
-    """What a firm's custodian is called at its provider."""
+    """Return the client name under which the provider serves a firm's custodian."""
     return f"{firm.client}-custodian"
 
 
 def add_custodians(providers: Iterable[Provider], firms: Iterable[Firm]) -> None:
-    """Give firms their custodians and books, before the providers' first start."""
+    """Set up the firms' custodians and SSIs, before the providers' first start."""
     by_sp = {provider.sp: provider for provider in providers}
     for firm in firms:
         write_custodian(by_sp[firm.sp], firm)
@@ -87,7 +87,7 @@ def add_custodians(providers: Iterable[Provider], firms: Iterable[Firm]) -> None
 
 
 def write_custodian(provider: Provider, firm: Firm) -> None:
-    """Write the file by which a provider serves a firm's custodian."""
+    """Write the client settings file with which a provider serves a firm's custodian."""
     own = replace(firm, client=custodian_name(firm))
     link = folder_link(own, provider, "fin" if firm is BROKER else "xml")
     settings = {
@@ -101,7 +101,7 @@ def write_custodian(provider: Provider, firm: Firm) -> None:
 
 
 def _write_books(provider: Provider, firms: Iterable[Firm]) -> None:
-    """Have a provider bring its firms' standing details onto the ledger once it runs."""
+    """Queue the firms' SSIs in a provider's store, to be published once it runs."""
     register = Register(load_network(provider.folder / NETWORK_FILE))
     provider.data.mkdir(mode=0o700, exist_ok=True)
     connection = open_store(provider.store)
@@ -113,14 +113,14 @@ def _write_books(provider: Provider, firms: Iterable[Firm]) -> None:
 
 
 def write_book_beside(provider: Provider, firms: Iterable[Firm]) -> None:
-    """The same for a provider that runs; returns once it is on the ledger."""
+    """Submit the firms' SSIs through a running provider, and wait until they are on the ledger."""
     register = Register(load_network(provider.folder / NETWORK_FILE))
     entries = [entry for firm in firms if firm.sp == provider.sp for entry in _book(register, firm)]
     submit_entries(load_settings(provider.folder / NODE_FILE), entries, PATIENCE_SECONDS)
 
 
 def _book(register: Register, firm: Firm) -> Iterator[DocumentEntry]:
-    """Two people have agreed on it."""
+    """Yield the ledger entries in which one user proposes a firm's SSIs and another approves them."""
     accounts: list[tuple[str | None, str]] = [
         (fund.code, _safekeeping(firm, fund.code)) for fund in firm.funds if firm is not BROKER
     ]
@@ -152,7 +152,7 @@ def _safekeeping(firm: Firm, fund: str) -> str:
 
 
 async def until_booked(providers: Iterable[Provider], firms: Iterable[Firm]) -> None:
-    """Return once all providers that run have read their firms' books."""
+    """Wait until the running providers have read their firms' SSIs from the ledger."""
     missing = list(providers)
     while missing := [provider for provider in missing if not _has_books(provider, firms)]:
         for provider in missing:
@@ -167,12 +167,12 @@ def _has_books(provider: Provider, firms: Iterable[Firm]) -> bool:
 
 
 def instruction_files(firm: Firm, provider: Provider) -> list[Path]:
-    """What a firm's custodian was told, in the order of the files' names."""
+    """List the instruction files delivered to a firm's custodian, sorted by name."""
     return sorted(provider.client_folder(custodian_name(firm), "out").iterdir())
 
 
 def instructed(firm: Firm, files: Iterable[Path]) -> Iterator[Instruction]:
-    """The same as figures."""
+    """Parse the key figures from the instruction files of a firm's custodian."""
     pattern = _MT if firm is BROKER else _ISO
     for file in files:
         found = pattern.search(file.read_text(encoding="utf-8"))
@@ -183,7 +183,7 @@ def instructed(firm: Firm, files: Iterable[Path]) -> Iterator[Instruction]:
 
 
 def due_instructions(blocks: Iterable[Block], firms: Iterable[Firm]) -> Counter[Instruction]:
-    """One for each fund and side of what is agreed."""
+    """Count the expected settlement instructions: one for each fund and side of every agreed block."""
     by_client = {firm.client: firm for firm in firms}
     due = Counter[Instruction]()
     for block in blocks:
@@ -196,7 +196,7 @@ def due_instructions(blocks: Iterable[Block], firms: Iterable[Firm]) -> Counter[
 
 
 def instruction_deviations(due: Counter[Instruction], told: Counter[Instruction]) -> Iterator[str]:
-    """Instructions that did not come, or should not have."""
+    """Describe each settlement instruction that is missing or should not have been sent."""
     for what, some in (("was not told", due - told), ("was told, and is not agreed,", told - due)):
         for one, times in some.items():
             yield f"the custodian of {one.client} {what} {times} times: {one}"

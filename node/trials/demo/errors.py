@@ -1,5 +1,5 @@
-"""What keeps a demo or a drill from going on."""
+"""The error that aborts a demo or a drill."""
 
 
 class DemoError(Exception):
-    """The demo cannot go on; the message says why and where to look."""
+    """A demo, drill or benchmark cannot continue; the message says why and where to look."""

@@ -1,6 +1,6 @@
-"""What goes wrong in messages, in each format, and what the refusal must name for it.
+"""Errors that the demo injects into messages of each format, with the texts their rejections must contain.
 
-Each fault is made from a sound message, as a client's own mistake would be.
+Each error is made by altering a valid message, as a client's own error would be.
 """
 
 import re
@@ -11,7 +11,7 @@ from typing import Any, Final
 from node.trials.demo.csv_messages import Row
 
 UNDECODABLE: Final = "〓"
-"""Stands in CSV rows for bytes that are no characters, as "ZZZ" does in FIX; see `with_bad_bytes`."""
+"""Placeholder in CSV rows for undecodable bytes, like "ZZZ" in FIX; see `with_bad_bytes`."""
 
 FixChange = Callable[[dict[str, Any]], None]
 RowsChange = Callable[[list[Row]], None]
@@ -20,7 +20,7 @@ BytesChange = Callable[[bytes], bytes]
 
 @dataclass(frozen=True, slots=True)
 class FixFault:
-    """names: what the refusal's text must hold. change: of the fields."""
+    """An error to inject into a FIX message. names: texts that the rejection must contain."""
 
     detail: str
     names: tuple[str, ...]
@@ -29,7 +29,7 @@ class FixFault:
 
 @dataclass(frozen=True, slots=True)
 class CsvFault:
-    """names: what the refusal's rows must hold: column and rule. change: of the rows."""
+    """An error to inject into CSV rows. names: the column and rule that the rejection must name."""
 
     detail: str
     names: tuple[str, ...]
@@ -38,9 +38,9 @@ class CsvFault:
 
 @dataclass(frozen=True, slots=True)
 class IsoFault:
-    """names: what the refusal's texts must hold. change: of the file.
+    """An error to inject into an ISO 20022 file. names: texts that the rejection must contain.
 
-    is_parts: the last fund's message breaks the format itself; it is refused alone, and the block waits.
+    is_parts: the last fund's message breaks the format itself, so it alone is rejected and the block waits.
     """
 
     detail: str
@@ -100,7 +100,7 @@ FIX_FAULTS: Final = (
 
 
 def _column(name: str, value: str) -> RowsChange:
-    """The same in all rows, as the columns of the block are."""
+    """Return a change that sets a column in all rows, as block-level columns require."""
 
     def change(rows: list[Row]) -> None:
         for row in rows:
@@ -148,7 +148,7 @@ def _swap(pattern: bytes, new: bytes, count: int = 0) -> BytesChange:
 
 
 def _last(pattern: bytes, new: bytes) -> BytesChange:
-    """Change the last place in the file, which stands in the last fund's message."""
+    """Return a change of the last match in the file, which lies in the last fund's message."""
 
     def change(raw: bytes) -> bytes:
         *_, place = re.finditer(pattern, raw)
@@ -194,6 +194,6 @@ ISO_FAULTS: Final = (
 
 
 def with_bad_bytes(raw: bytes) -> bytes:
-    """`raw` with bytes that are no characters, or none of the code's, where something stands for such."""
+    """Replace the placeholders in `raw` with bytes that are undecodable, or invalid in a code field."""
     raw = raw.replace(UNDECODABLE.encode("cp932"), b"\x81\x7f")
     return raw.replace(b"\x0148=ZZZ\x01", "\x0148=あ\x01".encode())  # as FIX engines take it: UTF-8

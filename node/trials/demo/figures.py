@@ -1,7 +1,7 @@
-"""One trade as one side computes it, and what differs where two sides compute it.
+"""One side's figures of a demo trade, and the expected differences between two sides' figures.
 
-Whole yen and Decimal prices: gross is truncated, commission is 10 basis points, consumption tax 10 % of
-that, both truncated. The comparison here is the demo's own: it is what the nodes' answers are held against.
+Amounts are whole yen: gross is truncated, commission is 10 basis points, consumption tax 10 % of that, both
+truncated. The demo compares the figures itself, to check the nodes' answers independently.
 """
 
 from collections.abc import Iterator
@@ -15,15 +15,15 @@ from node.trials.demo.market import Fund, Security
 COMMISSION_RATE: Final = Decimal("0.0010")
 TAX_RATE: Final = Decimal("0.10")
 BLOCK: Final = ""
-"""The scope of a difference of the block itself; that of a fund is its account."""
+"""The scope of a block-level difference; a fund-level difference has its account as scope."""
 
 Differences = dict[tuple[str, str], tuple[str, str]]
-"""Scope and field to the broker's and the investor's value, as text."""
+"""The broker's and the investor's value as text, by scope and field."""
 
 
 @dataclass(frozen=True, slots=True)
 class Share:
-    """One fund's part with its money, in yen."""
+    """One fund's allocation of a demo trade, with its amounts in yen."""
 
     fund: Fund
     quantity: int
@@ -35,23 +35,23 @@ class Share:
 
     @property
     def gross(self) -> int:
-        """Quantity times price, truncated."""
+        """The gross amount: quantity times price, truncated to whole yen."""
         return int(self.quantity * self.price)
 
     @property
     def charges(self) -> int:
-        """All that the fund pays besides."""
+        """The sum of commission, tax and fee."""
         return self.commission + self.tax + self.fee
 
     @property
     def net(self) -> int:
-        """What the fund pays for a buy, or gets for a sell."""
+        """The net amount that the fund pays for a buy or receives for a sell."""
         return self.gross + self.charges if self.buys else self.gross - self.charges
 
 
 @dataclass(frozen=True, slots=True)
 class DemoFigures:
-    """A trade as one side sees it. order: the investor's order number, where both sides know it."""
+    """One side's figures of a demo trade. order: the investor's order number, if both sides know it."""
 
     buys: bool
     security: Security
@@ -62,32 +62,32 @@ class DemoFigures:
 
     @property
     def gross(self) -> int:
-        """Quantity times price, truncated."""
+        """The block's gross amount: quantity times price, truncated to whole yen."""
         return int(self.quantity * self.price)
 
 
 def share(fund: Fund, quantity: int, price: Decimal, *, buys: bool) -> Share:
-    """A fund's part by the customs above."""
+    """Build a fund's allocation with 10 basis points of commission and 10 % tax on that."""
     commission = int(int(quantity * price) * COMMISSION_RATE)
     return Share(fund, quantity, price, buys, commission, int(commission * TAX_RATE))
 
 
 def with_quantity(figures: DemoFigures, more: int) -> DemoFigures:
-    """`figures` with `more` shares for the first fund, and so for the block."""
+    """Return `figures` with the quantity of the first fund, and of the block, raised by `more`."""
     first, *rest = figures.shares
     changed = share(first.fund, first.quantity + more, first.price, buys=first.buys)
     return replace(figures, quantity=figures.quantity + more, shares=(changed, *rest))
 
 
 def with_price(figures: DemoFigures, more: Decimal) -> DemoFigures:
-    """`figures` at another price."""
+    """Return `figures` recomputed at a price that is higher by `more`."""
     price = figures.price + more
     shares = tuple(share(s.fund, s.quantity, price, buys=s.buys) for s in figures.shares)
     return replace(figures, price=price, shares=shares)
 
 
 def with_share(figures: DemoFigures, *, commission: int = 0, tax: int = 0, fee: int = 0) -> DemoFigures:
-    """`figures` with other charges for the last fund: so much more of each."""
+    """Return `figures` with the last fund's commission, tax and fee raised by the given amounts."""
     *rest, last = figures.shares
     changed = replace(last, commission=last.commission + commission, tax=last.tax + tax, fee=last.fee + fee)
     return replace(figures, shares=(*rest, changed))
@@ -96,7 +96,7 @@ def with_share(figures: DemoFigures, *, commission: int = 0, tax: int = 0, fee: 
 def differences(
     broker: DemoFigures, investor: DemoFigures, *, block_gross: bool, fund_gross: bool
 ) -> Differences:
-    """What must be told as different. block_gross, fund_gross: whether both sides' formats say these."""
+    """Return the differences that matching must report. The flags say if both formats carry gross."""
     found = dict(
         _unequal(BLOCK, _block_values(broker, gross=block_gross), _block_values(investor, gross=block_gross))
     )

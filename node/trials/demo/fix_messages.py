@@ -1,7 +1,6 @@
-"""What the broker's and asset manager C's own systems say in FIX 4.4, written as they would write it.
+"""FIX 4.4 messages of the demo's broker and asset manager C, built as their own systems would.
 
-Nothing here knows the mappings: the demo's clients speak their own formats. Header and trailer are the
-engine's to write.
+The mappings are deliberately not used here. The FIX engine adds header and trailer.
 """
 
 from collections.abc import Iterator, Mapping
@@ -26,19 +25,19 @@ _AT: Final = f"{TRADE_DATE:%Y%m%d}-06:31:05"  # half past three in Tokyo, always
 
 
 def encoded(message: str, fields: Mapping[str, Any]) -> bytes:
-    """The bytes of a message, without what its engine adds."""
+    """Encode a FIX message without the session fields that the engine adds."""
     form = fix_format()
     return form.encode([Decoded(message, form.ordered(message, dict(fields)))])
 
 
 @cache
 def fix_format() -> FixFormat:
-    """FIX 4.4 as quickfix installs it."""
+    """Return the FIX 4.4 codec for the data dictionary that quickfix installs."""
     return FixFormat(load(installed()))
 
 
 def report(reference: str, manager: Firm, figures: DemoFigures, *, accounts: bool = True) -> FixFields:
-    """AllocationReport: the block and, with `accounts`, each fund with its money."""
+    """Build an AllocationReport (AS) of the block and, with `accounts`, of each fund's amounts."""
     fields: dict[str, Any] = {
         "755": reference,
         "71": "0",
@@ -58,7 +57,7 @@ def report(reference: str, manager: Firm, figures: DemoFigures, *, accounts: boo
 
 
 def execution(reference: str, manager: Firm, figures: DemoFigures) -> FixFields:
-    """ExecutionReport: the last fill of an order, with its average price."""
+    """Build an ExecutionReport (8) for the last fill of an order, with its average price."""
     return {
         "17": reference,
         **_order(figures, _broker_order(reference)),
@@ -75,7 +74,7 @@ def execution(reference: str, manager: Firm, figures: DemoFigures) -> FixFields:
 
 
 def capture(reference: str, manager: Firm, figures: DemoFigures) -> FixFields:
-    """TradeCaptureReport: the block, with the investor's side alone."""
+    """Build a TradeCaptureReport (AE) of the block, with only the investor's side."""
     terms = _terms(figures, manager)
     side = {
         "54": terms.pop("54"),
@@ -89,7 +88,7 @@ def capture(reference: str, manager: Firm, figures: DemoFigures) -> FixFields:
 
 
 def confirmation(reference: str, block: str, manager: Firm, figures: DemoFigures, share: Share) -> FixFields:
-    """Confirmation of one fund. block: the reference of the message that gave notice of the block."""
+    """Build a Confirmation (AK) of one fund. block: the reference of the block's execution notice."""
     return {
         "664": reference,
         "666": "0",
@@ -111,7 +110,7 @@ def confirmation(reference: str, block: str, manager: Firm, figures: DemoFigures
 
 
 def instruction(reference: str, manager: Firm, figures: DemoFigures, *, own_figures: bool) -> FixFields:
-    """AllocationInstruction: how the block is split; with `own_figures` also each fund's money."""
+    """Build an AllocationInstruction (J); with `own_figures` it includes each fund's amounts."""
     return {
         "70": reference,
         "71": "0",
@@ -128,24 +127,24 @@ def instruction(reference: str, manager: Firm, figures: DemoFigures, *, own_figu
 
 
 def calculated(fields: FixFields) -> FixFields:
-    """An instruction without figures as one that takes over what the agreed rules make of it."""
+    """Mark an AllocationInstruction without amounts as accepting those calculated by the agreed rules."""
     return {**fields, "626": "8", "808": "4"}
 
 
 def affirmation(reference: str, *, affirmed: bool) -> FixFields:
-    """ConfirmationAck: the figures of a confirmation are accepted, or not."""
+    """Build a ConfirmationAck (AU) that affirms or rejects a confirmation."""
     fields = {"664": reference, "75": f"{TRADE_DATE:%Y%m%d}", "60": _AT}
     return {**fields, "940": "3"} if affirmed else {**fields, "940": "2", "774": "99", "58": "not our trade"}
 
 
 def replaced(fields: FixFields, reference: str) -> FixFields:
-    """`fields` of a report or an instruction as the one that takes the place of `reference`."""
+    """Return the fields of an AS or J message marked as the replacement of `reference`."""
     own = {"795": reference} if "755" in fields else {}
     return {**fields, "71": "1", "72": reference, "796": "1", **own}
 
 
 def cancelling(fields: FixFields, reference: str) -> FixFields:
-    """What takes back the report or the instruction `fields`; `reference` is its own."""
+    """Build the cancellation of the AS or J message `fields`, under a new `reference`."""
     earlier, tag = str(fields.get("755", fields.get("70"))), "755" if "755" in fields else "70"
     own = {"795": earlier} if tag == "755" else {}
     return {**fields, tag: reference, "71": "2", "72": earlier, "796": "1", **own}

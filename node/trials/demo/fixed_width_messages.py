@@ -1,4 +1,4 @@
-"""What asset manager E's mainframe writes: records of 220 bytes, one for each fund."""
+"""The fixed-width files of the demo's asset manager E: one record of 220 bytes for each fund."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ ANSWER_BYTES: Final = 260
 
 @dataclass(frozen=True, slots=True)
 class Told:
-    """One record of an answer file. fund: empty where it tells of the whole block."""
+    """One record of a fixed-width answer file. fund: empty if it concerns the whole block."""
 
     reference: str
     fund: str
@@ -22,7 +22,7 @@ class Told:
 
 
 def written(reference: str, figures: DemoFigures) -> bytes:
-    """The file of one block."""
+    """Encode one block as a fixed-width file with header and trailer."""
     details = [_detail(reference, figures, share) for share in figures.shares]
     header = f"H{TRADE_DATE:%Y%m%d}{MANAGER_E.lei}"
     trailer = f"T{len(details):08}{sum(share.net for share in figures.shares):015}"
@@ -31,7 +31,7 @@ def written(reference: str, figures: DemoFigures) -> bytes:
 
 
 def read(raw: bytes) -> Iterator[Told]:
-    """The records of a file that came back."""
+    """Parse the records of a fixed-width answer file."""
     for record in raw.split(b"\r\n"):
         if record:
             assert len(record) == ANSWER_BYTES, "all records of a file have one length"

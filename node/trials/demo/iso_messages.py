@@ -1,4 +1,4 @@
-"""What asset manager B's own system says in ISO 20022: setr.027 for the block and for each of its funds."""
+"""ISO 20022 messages of the demo's asset manager B: a setr.027 for the block and one for each fund."""
 
 from typing import Any, Final
 
@@ -21,7 +21,7 @@ _ISO: Final = Iso20022()
 
 
 def messages(reference: str, figures: DemoFigures, *, remark: str = "") -> list[Fields]:
-    """The block, and one message per fund; the block's reference holds them together."""
+    """Build the setr.027 of a block and one for each fund, linked by the block's reference."""
     block = _message(reference, reference, figures, figures.quantity, figures.gross)
     if remark:
         block["TradDtls"]["AddtlTradInstrPrcgInf"] = remark
@@ -33,12 +33,12 @@ def messages(reference: str, figures: DemoFigures, *, remark: str = "") -> list[
 
 
 def written(given: list[Fields]) -> bytes:
-    """A file with these messages, each behind its header."""
+    """Encode setr.027 messages as one file, each preceded by its header."""
     return _ISO.encode([Decoded(CONFIRMATION, fields) for fields in given])
 
 
 def decoded(raw: bytes) -> tuple[Decoded, ...]:
-    """The messages of a file that came back."""
+    """Decode the ISO 20022 messages in a received file."""
     return _ISO.decode(raw)
 
 

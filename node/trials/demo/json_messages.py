@@ -1,4 +1,4 @@
-"""What asset manager F's own system says: JSON in the canonical layout, over MQTT."""
+"""Messages of the demo's asset managers F and G: JSON in the canonical layout."""
 
 import json
 from typing import Any
@@ -9,7 +9,7 @@ from node.trials.demo.market import BROKER, MARKET, SETTLEMENT_DATE, TRADE_DATE
 
 
 def written(reference: str, figures: DemoFigures) -> bytes:
-    """One message: how the block is split, and what the manager has computed for each fund."""
+    """Encode a block as one JSON message with each fund's allocation and the manager's amounts."""
     links = [{"kind": "client_order", "value": figures.order}] if figures.order else []
     said = {
         "kind": "investor_calculation",

@@ -1,4 +1,4 @@
-"""What the three nodes hold, read beside them from their stores: heads, outcomes, deliveries."""
+"""Consistency checks that read the running demo nodes' stores: ledger heads, outcomes, deliveries."""
 
 import sqlite3
 from collections import Counter
@@ -19,13 +19,13 @@ _ENGINES_OWN = {"8", "9", "10", "34", "43", "49", "52", "56", "122"}
 
 
 def head_of(provider: Provider) -> Head:
-    """How far a node has applied the ledger."""
+    """Return the head of the ledger as far as a provider's node has applied it."""
     with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
         return head(connection)
 
 
 def is_quiet(provider: Provider) -> bool:
-    """Whether a node has nothing left to do: all read, all on the ledger, all delivered."""
+    """Return whether a node has processed all input, published all entries and delivered all answers."""
     waiting = (
         "SELECT EXISTS (SELECT 1 FROM raw WHERE state = 'stored')"
         " OR EXISTS (SELECT 1 FROM outbox) OR EXISTS (SELECT 1 FROM delivery WHERE delivered IS NULL)"
@@ -38,7 +38,7 @@ def is_quiet(provider: Provider) -> bool:
 
 
 def entries_applied(provider: Provider) -> int:
-    """The size of a node's ledger, 0 where it has none yet."""
+    """Return how many ledger entries a node has applied; 0 if its store cannot be read yet."""
     try:
         return head_of(provider).size
     except (StoreError, sqlite3.Error):
@@ -46,9 +46,9 @@ def entries_applied(provider: Provider) -> int:
 
 
 def head_deviations(providers: tuple[Provider, ...]) -> Iterator[str]:
-    """Nodes whose ledgers are not equal as far as all of them are, or have blocks that did not count.
+    """Report nodes whose ledger roots differ, or that skipped invalid blocks.
 
-    One may have read a checkpoint more than the others at this moment.
+    Roots are compared at the shortest ledger, since a node may be one checkpoint ahead of the others.
     """
     size = min(head_of(provider).size for provider in providers)
     roots = {provider.sp: _root_at(provider, size) for provider in providers}
@@ -69,7 +69,7 @@ def _root_at(provider: Provider, size: int) -> str:
 
 
 def outcome_deviations(providers: tuple[Provider, ...]) -> Iterator[str]:
-    """Outcomes that two nodes, both able to read the trade, did not compute alike."""
+    """Report outcomes that two nodes computed differently, and entries read by the wrong nodes."""
     known: dict[str, tuple[str, str]] = {}
     positions: dict[str, set[int]] = {}
     for provider in providers:
@@ -89,7 +89,7 @@ def outcome_deviations(providers: tuple[Provider, ...]) -> Iterator[str]:
 
 
 def delivery_deviations(provider: Provider, client: DemoClient) -> Iterator[str]:
-    """Deliveries that a client did not get, got twice, or got without their being queued."""
+    """Report deliveries that a client missed, received twice, or received though never queued."""
     with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
         rows = each(
             connection,
@@ -113,6 +113,6 @@ def delivery_deviations(provider: Provider, client: DemoClient) -> Iterator[str]
 
 
 def _content(raw: bytes) -> str:
-    """A message without what FIX engines add and without its order, which they change."""
+    """Normalize a message: drop the fields that FIX engines add, and sort the rest, which they reorder."""
     fields = raw.decode("utf-8", "backslashreplace").split("\x01")
     return "|".join(sorted(f for f in fields if f and f.partition("=")[0] not in _ENGINES_OWN))

@@ -1,4 +1,4 @@
-"""What third parties must hear: the figures and the result of each agreed trade of one asset manager."""
+"""The drop copies that third parties must receive: figures and result of a manager's agreed trades."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
@@ -14,7 +14,7 @@ Part = tuple[str, str, str]
 
 
 def overheard(scenario: Scenario, listeners: Iterable[Firm]) -> dict[tuple[str, str], Expected]:
-    """The results that are due, by listener and the asset manager's reference."""
+    """Return the results that third parties must receive, by client and the asset manager's reference."""
     return {
         (listener.client, said.reference): Expected(
             listener.client, said.reference, received=0, final=said.final
@@ -27,7 +27,7 @@ def overheard(scenario: Scenario, listeners: Iterable[Firm]) -> dict[tuple[str, 
 
 
 def copy_deviations(scenario: Scenario, listener: Firm, heard: Iterable[Native]) -> Iterator[str]:
-    """Figures that a listener was not told as they were agreed on, or was told without their being agreed."""
+    """Describe agreed figures missing from a third party's drop copies, and copied figures not agreed."""
     due = Counter(part for block in _agreed(scenario, listener) for part in _parts(block))
     told = Counter(part for native in heard for part in _told(native))
     for what, parts in (("was not told", due - told), ("was told, and is not agreed,", told - due)):
@@ -36,7 +36,7 @@ def copy_deviations(scenario: Scenario, listener: Firm, heard: Iterable[Native])
 
 
 def _agreed(scenario: Scenario, listener: Firm) -> Iterator[Block]:
-    """The trades that it must hear of."""
+    """Yield the agreed blocks that the third party must receive."""
     client = next(firm.client for firm in FIRMS if firm.lei == listener.lei)
     return (block for block in scenario.blocks if block.client == client and block.agreed is not None)
 
@@ -47,7 +47,7 @@ def _parts(block: Block) -> Iterator[Part]:
 
 
 def _told(native: Native) -> Iterator[Part]:
-    """The funds in a copy, which has a message for each of them, and may have one for the block."""
+    """Yield the funds in a drop copy, which has one message per fund and maybe one for the block."""
     for one in iso_messages.decoded(native.raw):
         fields: dict[str, Any] = one.fields
         if one.message == iso_messages.CONFIRMATION and "OthrBizPties" in fields:

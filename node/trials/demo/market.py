@@ -1,4 +1,4 @@
-"""Who and what the demo is about: made-up firms and funds, true securities, all of one business day."""
+"""The demo's reference data: fictional firms and funds, real securities and one business day."""
 
 from dataclasses import dataclass
 from datetime import date
@@ -22,7 +22,7 @@ def _lei(base: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Security:
-    """A listed share. tick: the price's last digit, in hundredths of a yen. price: about today's, in yen."""
+    """A listed stock in the demo. code: its Japanese securities code. price: a typical price in yen."""
 
     isin: str
     code: str
@@ -32,7 +32,7 @@ class Security:
 
 @dataclass(frozen=True, slots=True)
 class Fund:
-    """A fund: the code on the ledger, and the name by which its manager's own system calls it."""
+    """A fund in the demo, with its code on the ledger and its name in the manager's own system."""
 
     code: str
     name: str
@@ -40,7 +40,7 @@ class Fund:
 
 @dataclass(frozen=True)
 class Firm:
-    """A broker or an asset manager. sp: the provider that it uses. client: its name there."""
+    """A broker, asset manager or third party in the demo. sp: its provider. client: its name there."""
 
     name: str
     lei: str
@@ -51,7 +51,7 @@ class Firm:
 
     @cached_property
     def funds(self) -> tuple[Fund, ...]:
-        """The funds that it manages."""
+        """The funds that the firm manages."""
         return tuple(
             Fund(f"{self.letter}JP{number:03}", f"日本株式{self.letter}{number:02}号")
             for number in range(1, FUNDS_PER_MANAGER + 1)
@@ -68,13 +68,13 @@ MANAGER_F: Final = Firm("デモ投信エフ", _lei("9999DEMOMANAGERF00"), "DEMFJ
 MANAGER_G: Final = Firm("デモ投信ジー", _lei("9999DEMOMANAGERG00"), "DEMGJPJT", "sp2", "manager-g", "G")
 MANAGERS: Final = (MANAGER_A, MANAGER_B, MANAGER_C)
 GUESTS: Final = (MANAGER_D, MANAGER_E, MANAGER_F)
-"""Asset managers that take part in the demo, and not where its market serves tests and drills."""
+"""Asset managers that take part in the demo, but by default not in tests and drills."""
 EVERY_GUEST: Final = (*GUESTS, MANAGER_G)
-"""With these every kind of client takes part: asset manager G uses the API."""
+"""The extra asset managers plus G, which uses the API, so that every kind of client is covered."""
 FIRMS: Final = (BROKER, *MANAGERS)
 TRUST_BANK: Final = Firm("デモ信託銀行", MANAGER_B.lei, "", "sp3", "trust-bank")
 LISTENERS: Final = (TRUST_BANK,)
-"""Third parties: each hears of the agreed trades of the firm whose LEI it has here, and sends nothing."""
+"""Third parties that send nothing, and get drop copies of the agreed trades of the firm with their LEI."""
 BROKER_CODE: Final = "99901"  # how the CSV files of asset manager A call the broker
 
 SECURITIES: Final = (
@@ -96,11 +96,11 @@ RULES: Final = {
     "agreeing": {"own_figures_first": False},
     "commission": {"tariffs": [{"bands": [{"rate": "0.0010"}]}]},
 }
-"""What the broker has agreed on with each manager; all else exactly (node.trials.demo.figures)."""
+"""The matching rules between the broker and each manager; everything else must match exactly."""
 
 
 def plan(guests: tuple[Firm, ...] = ()) -> dict[str, Any]:
-    """The network as its founders plan it, without their keys. guests: further asset managers."""
+    """Build the demo network's founding plan, without keys. guests: additional asset managers."""
     managers = (*MANAGERS, *guests)
     return {
         "name": "demo",

@@ -1,4 +1,4 @@
-"""A firm on MQTT, at the broker that its provider's node runs for it."""
+"""The demo client that uses the MQTT broker which its provider's node runs."""
 
 import asyncio
 from pathlib import Path
@@ -14,11 +14,11 @@ from node.trials.demo.providers import Provider
 from node.trials.demo.scenario import Sending
 
 _STATUS: Final = (b"up", b"down")
-"""What the node says of itself, at the topic where this client hears its answers too."""
+"""The node's status messages, which arrive on the same topic as this client's answers."""
 
 
 class MqttClient:
-    """It connects once the node has made its password, and sends once the node has said that it is there."""
+    """A simulated firm on MQTT. It connects once the node has created its password."""
 
     def __init__(self, firm: Firm, provider: Provider, folder: Path) -> None:
         self.firm = firm
@@ -46,11 +46,11 @@ class MqttClient:
         await self._link.run(self._receive)
 
     def is_ready(self) -> bool:
-        """Whether the node has said that it is there."""
+        """Return whether the node has announced that it is up."""
         return self._is_served
 
     async def send(self, sending: Sending) -> None:
-        """Publish the message, again and again while the broker is away."""
+        """Publish the message, retrying while the MQTT broker is down."""
         while True:
             try:
                 return await self._link.send(Delivery(sending.name, self.firm.client, "message", sending.raw))
@@ -58,7 +58,7 @@ class MqttClient:
                 await asyncio.sleep(AWAY_SECONDS)
 
     def heard(self) -> list[Native]:
-        """All messages that came, in order."""
+        """Return all answers received so far, in order."""
         return [Native(origin, raw) for origin, raw in self._heard.items()]
 
     async def _receive(self, arrival: Arrival) -> None:

@@ -1,4 +1,4 @@
-"""What asset manager D's own system says in SWIFT MT: an MT514 for each fund, an MT517 for each MT515."""
+"""SWIFT MT messages of the demo's asset manager D: an MT514 for each fund, an MT517 for each MT515."""
 
 from collections.abc import Iterator
 from typing import Any, Final
@@ -14,23 +14,23 @@ _MT: Final = SwiftMt()
 
 
 def messages(reference: str, figures: DemoFigures) -> list[Fields]:
-    """One message for each fund; the block's reference holds them together."""
+    """Build one MT514 for each fund, linked by the block's reference."""
     total = len(figures.shares)
     return [_fund(reference, number, total, figures, s) for number, s in enumerate(figures.shares, start=1)]
 
 
 def written(given: list[Fields]) -> bytes:
-    """A file with these messages."""
+    """Encode MT514 messages as one file."""
     return _MT.encode([Decoded(ALLOCATION, fields) for fields in given])
 
 
 def decoded(raw: bytes) -> tuple[Decoded, ...]:
-    """The messages of a file that came back."""
+    """Decode the SWIFT MT messages in a received file."""
     return _MT.decode(raw)
 
 
 def affirmations(raw: bytes) -> Iterator[tuple[str, bytes]]:
-    """What asset manager D answers to a file with confirmations, each with its name."""
+    """Yield a name and an MT517 affirmation for each MT515 confirmation in a received file."""
     for one in decoded(raw):
         if one.message == CONFIRMATION:
             general: Any = one.fields["GENL"]

@@ -1,4 +1,4 @@
-"""A side's figures put into its own format's messages, with what each message's answers may tell of."""
+"""Conversion of one side's trade figures into messages in that firm's native format."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -29,7 +29,7 @@ from node.trials.demo.scenario import Sending
 
 
 class BrokerReporting(StrEnum):
-    """In which messages the broker tells of a trade."""
+    """The combination of FIX messages with which the demo's broker reports a trade."""
 
     REPORT = "AS with accounts"
     EXECUTION = "8, then an AK per fund"
@@ -39,10 +39,10 @@ class BrokerReporting(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """One native message before it is bytes.
+    """A demo client's native message before it is encoded.
 
-    native: its type. content: FIX fields, CSV rows, the messages of an ISO 20022 or MT file, or bytes.
-    account: of the one fund that it is about. is_answered: whether the format has an answer to it.
+    native: the message type. content: FIX fields, CSV rows, the messages of an ISO 20022 or MT file, or
+    bytes. account: the single fund that it concerns. is_answered: whether the format has an answer to it.
     """
 
     client: str
@@ -54,17 +54,17 @@ class Message:
 
     @property
     def shows_funds(self) -> bool:
-        """Whether its answers tell of funds."""
+        """Whether answers to this message include fund-level differences."""
         return self.native != BrokerReporting.RECAP
 
     def concerns(self, found: Differences) -> Differences:
-        """Those of a trade's differences that answers to this message tell."""
+        """Select the differences of a trade that answers to this message must report."""
         if self.account:
             return {key: values for key, values in found.items() if key[0] == self.account}
         return {key: values for key, values in found.items() if key[0] == BLOCK or self.shows_funds}
 
     def sending(self, times: int = 1) -> Sending:
-        """The message as it is sent for the `times`-th time."""
+        """Encode the message for sending. times: the attempt's number, which goes into the payload's name."""
         name = self.reference if times == 1 else f"{self.reference}-{times}"
         if self.client == MANAGER_A.client:
             return Sending(self.client, f"{name}.csv", with_bad_bytes(csv_messages.written(self.content)))
@@ -80,7 +80,7 @@ class Message:
 
 
 def brokers(way: BrokerReporting, reference: str, manager: Firm, figures: DemoFigures) -> list[Message]:
-    """What the broker says, in the order in which it says it."""
+    """Build the broker's messages for a trade, in sending order."""
     client = BROKER.client
     if way is BrokerReporting.REPORT:
         report = fix_messages.report(reference, manager, figures)
@@ -108,7 +108,7 @@ def _confirmations(reference: str, manager: Firm, figures: DemoFigures) -> Itera
 
 
 def investors(reference: str, manager: Firm, figures: DemoFigures, *, own_figures: bool = True) -> Message:
-    """What the asset manager says."""
+    """Build the asset manager's message for a trade, in that manager's format."""
     if manager is MANAGER_A:
         remark = f"{reference} 消費税切捨て"
         rows = csv_messages.rows(reference, figures, remark=remark)
@@ -128,14 +128,14 @@ def investors(reference: str, manager: Firm, figures: DemoFigures, *, own_figure
 
 
 def replacing(message: Message, earlier: str) -> Message:
-    """`message` as what takes the place of the same side's `earlier`."""
+    """Return `message` marked as the replacement of the same sender's reference `earlier`."""
     if message.client == MANAGER_A.client:
         return replace(message, content=csv_messages.replacing(message.content, earlier))
     return replace(message, content=fix_messages.replaced(message.content, earlier))
 
 
 def cancelling(message: Message, reference: str) -> Message:
-    """What takes `message` back, with a reference of its own."""
+    """Build the message that cancels `message`, under a new `reference`."""
     if message.client == MANAGER_A.client:
         content: Any = csv_messages.cancelling(message.content, reference)
     else:

@@ -1,8 +1,8 @@
-"""What three service providers have on disk before their first start: keys, network, settings and clients.
+"""Setup of the demo providers' folders before their first start: keys, network, settings and clients.
 
     providers = prepare(folder)
 
-Each provider gets free ports of this machine.
+Each provider gets free local ports.
 """
 
 import secrets
@@ -60,11 +60,11 @@ def prepare(
     *,
     pages: bool = False,
 ) -> tuple[Provider, ...]:
-    """Everything that three providers need before their first start, in folders of their own.
+    """Create the keys, network file and settings of three providers, each in its own folder.
 
-    planned: the network as its founders plan it, the market's if not given. also: firms as they come to
-    another provider than their own when that is down, and third parties that listen. Without a client's name,
-    a firm's second provider reads and signs for it, and serves it not. pages: whether they serve their pages.
+    planned: the network's founding plan, by default the demo's. also: extra firms, third parties, and firms
+    at a backup provider; without a client name, the backup provider reads and signs for the firm but does not
+    serve it. pages: whether the providers serve their web pages.
     """
     served = {sp: [firm for firm in (*FIRMS, *also) if firm.sp == sp] for sp in PROVIDERS}
     cards = [
@@ -93,7 +93,7 @@ def prepare(
 
 
 def _write_people(provider: Provider) -> None:
-    """One person of each firm, called as the firm's client."""
+    """Write one page user for each firm, named after the firm's client."""
     for name, firm in provider.staff.items():
         person = PersonSettings(
             full_name=firm.name, client=name, roles=frozenset({PageRole.LOOK, PageRole.ACT})
@@ -104,7 +104,7 @@ def _write_people(provider: Provider) -> None:
 
 
 def node_settings(provider: Provider, ports: Mapping[str, list[int]], firms: Iterable[Firm]) -> NodeSettings:
-    """A node's settings but for its clients'. ports: of all providers, as `free_ports` finds them."""
+    """Build a demo node's settings, without clients. ports: of all providers, from `free_ports`."""
     client_port, cluster_port, monitor_port, *_ = ports[provider.sp]
     ledger = EmbeddedLedger(
         kind="embedded",
@@ -123,7 +123,7 @@ def node_settings(provider: Provider, ports: Mapping[str, list[int]], firms: Ite
 
 
 def client_file(firm: Firm, provider: Provider) -> dict[str, Any]:
-    """How a provider serves a firm, in words of every release that knows the format and the link."""
+    """Build a firm's client settings, valid in every release that supports its format and link."""
     words = {
         BROKER: {
             "format": "fix",
@@ -165,7 +165,7 @@ def client_file(firm: Firm, provider: Provider) -> dict[str, Any]:
 
 
 def _guests(firm: Firm, provider: Provider) -> dict[Firm, dict[str, Any]]:
-    """The same for those who take part in the demo alone."""
+    """Return the format, mappings and link of each extra asset manager and third party."""
     return {
         MANAGER_D: {
             "format": "swift_mt",
@@ -211,14 +211,14 @@ def _fix_link(firm: Firm, provider: Provider) -> FixLinkSettings:
 
 
 def _mqtt_link(firm: Firm, provider: Provider) -> MqttLinkSettings:
-    """Over the node's own broker. The node says that it is there where the client hears its answers."""
+    """Build a link over the node's own MQTT broker, with status messages on the answer topic."""
     heard = f"{firm.client}/out"
     port = provider.mqtt_port or 1883  # a provider without one has no such client
     return MqttLinkSettings(port=port, in_topic=f"{firm.client}/in", out_topic=heard, status_topic=heard)
 
 
 def _http_link(firm: Firm, provider: Provider) -> HttpLinkSettings:
-    """The node's API, with a token that only this client has."""
+    """Build a link over the node's API, with a token that only this client has."""
     if firm is not MANAGER_G:
         return HttpLinkSettings()
     token = new_token()
@@ -227,12 +227,12 @@ def _http_link(firm: Firm, provider: Provider) -> HttpLinkSettings:
 
 
 def comp_id(firm: Firm) -> str:
-    """What a firm calls itself in FIX sessions."""
+    """Return a firm's CompID in FIX sessions."""
     return firm.client.upper().replace("-", "_")
 
 
 def folder_link(firm: Firm, provider: Provider, extension: str) -> FolderLinkSettings:
-    """Folders by which a firm exchanges files with its provider."""
+    """Build the settings of the folders through which a firm exchanges files with its provider."""
     return FolderLinkSettings(
         kind="folder",
         in_folder=provider.client_folder(firm.client, "in"),
@@ -246,5 +246,5 @@ def folder_link(firm: Firm, provider: Provider, extension: str) -> FolderLinkSet
 
 
 def free_ports() -> dict[str, list[int]]:
-    """Ports that nobody uses, by provider."""
+    """Claim free local ports for each of the demo's providers."""
     return {sp: list(ports_in_a_row(PORTS_PER_PROVIDER)) for sp in PROVIDERS}

@@ -1,4 +1,4 @@
-"""The program that a provider runs: today's, or another release that is installed in a folder of its own."""
+"""The `yakujo` executable that a provider runs: this release, or one installed in another folder."""
 
 import asyncio
 import json
@@ -28,9 +28,9 @@ for command in commands:
 
 @dataclass(frozen=True, slots=True)
 class Program:
-    """`yakujo`, as an operator types it.
+    """The `yakujo` command of one release, run as a subprocess.
 
-    environment: all variables that it gets. folder: where it is started; None for the current one.
+    environment: all of its environment variables. folder: its working directory; None for the current one.
     """
 
     command: tuple[str, ...]
@@ -38,7 +38,7 @@ class Program:
     folder: Path | None = None
 
     def run(self, *arguments: str) -> str:
-        """What a command prints. Raises DemoError where it fails."""
+        """Run a `yakujo` command and return its output. Raises DemoError if it fails."""
         done = subprocess.run(
             [*self.command, *arguments],
             stdin=subprocess.DEVNULL,
@@ -54,9 +54,9 @@ class Program:
         return done.stdout
 
     def run_all(self, commands: Iterable[Sequence[str]]) -> None:
-        """Run several commands, one after the other. Raises DemoError where one fails.
+        """Run several `yakujo` commands in order. Raises DemoError if one fails.
 
-        In one process of the program's own Python: most of a command's time is that of its start.
+        They share one process of the release's own Python, because start-up takes most of a command's time.
         """
         executable, *more = self.command
         interpreter = Path(executable).with_name("python")
@@ -68,7 +68,7 @@ class Program:
         Program(tuple(given), self.environment, self.folder).run(*(json.dumps(one) for one in commands))
 
     async def start(self, folder: Path, log: Path, more: Mapping[str, str]) -> asyncio.subprocess.Process:
-        """Run a node; in a session of its own, so that a Ctrl-C is for whoever started it to handle."""
+        """Start a node's daemon in its own session, so that only the caller receives Ctrl-C."""
         with log.open("ab") as opened:
             return await asyncio.create_subprocess_exec(
                 *(*self.command, "run", str(folder)),
@@ -82,14 +82,14 @@ class Program:
 
 
 def this_program() -> Program:
-    """The release that is running."""
+    """Return the `yakujo` command of the running release."""
     return Program((sys.executable, "-m", "node"), os.environ)
 
 
 def program_in(folder: Path) -> Program:
-    """The release that is installed in a folder. Raises DemoError where there is none.
+    """Find the `yakujo` command installed in a folder. Raises DemoError if there is none.
 
-    It finds none of this release's packages: not by a variable, nor in the current folder.
+    Its environment and working directory keep it from importing this release's packages.
     """
     places = [folder, *(folder / place for place in PLACES)]
     found = next((place.absolute() for place in places if place.is_file()), None)

@@ -1,4 +1,4 @@
-"""Which stories a day has: every kind of trouble in every format, among many trades that simply match."""
+"""Generation of the demo's scenario: every kind of problem in every format, among many matching trades."""
 
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -41,13 +41,13 @@ AGREEING: Final[dict[str, Story]] = {
     "affirmed": Teller.affirmed,
     "by the rules": Teller.calculated,
 }
-"""How a block comes to match; the second is also asset manager D's, the third is asset manager C's."""
+"""The ways for a block to match. Manager C uses all three; manager D also uses the second."""
 Act = tuple[str, str, Firm, Story]
-"""A block to be: its story, what exactly, whose it is, and how it is told."""
+"""The plan of one block: story name, detail, asset manager, and the function that scripts it."""
 
 
 def programme(blocks: int, seed: int, guests: tuple[Firm, ...] = ()) -> Scenario:
-    """The scenario of a day with so many blocks. guests: asset managers whose trades all agree."""
+    """Build a day's scenario of `blocks` trades. guests: extra managers, whose trades all match."""
     random = Random(seed)  # noqa: S311 - for play, and the same each time
     book = Book(random)
     acts = _acts(blocks, random, (*MANAGERS, *guests))
@@ -55,7 +55,7 @@ def programme(blocks: int, seed: int, guests: tuple[Firm, ...] = ()) -> Scenario
 
 
 def endless(seed: int, guests: tuple[Firm, ...] = ()) -> Iterator[Block]:
-    """Blocks for as long as they are asked for; each day's worth of them has every kind of trouble."""
+    """Yield scenario blocks without end; each day's worth contains every kind of problem."""
     random = Random(seed)  # noqa: S311 - for play, and the same each time
     book, numbers = Book(random), count(1)
     while True:
@@ -111,7 +111,7 @@ def _changes() -> Iterator[Act]:
 
 
 def _refusals() -> Iterator[Act]:
-    """Each fault in each format; every second one is mended and sent again."""
+    """Plan each error in each format; every second one is fixed and resent."""
     tell: Story
     for number, fault in enumerate(FIX_FAULTS):
         for by_broker, manager in ((True, MANAGERS[number % len(MANAGERS)]), (False, MANAGER_C)):

@@ -1,9 +1,9 @@
-"""A service provider of the demo: a daemon with a nats-server, on free ports of this machine.
+"""A demo service provider: a daemon and its nats-server, on free local ports.
 
     provider.start() ... provider.kill(ProviderProcess.LEDGER) ... provider.end()
 
-Each daemon is the process that an operator would run. Only processes that were started here are ended, each
-by its number.
+Each daemon is the process that an operator would run. Only processes started here are stopped, each by its
+process id.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ END_SECONDS: Final = 30.0
 
 
 class ProviderProcess(StrEnum):
-    """What of a provider can be killed."""
+    """The kinds of process of a demo provider that a drill can kill or signal."""
 
     DAEMON = "daemon"
     LEDGER = "nats-server"
@@ -39,14 +39,14 @@ _CHILDREN: Final = {
     ProviderProcess.JUDGE: "node.judges.judge",
     ProviderProcess.READER: "node.inbound.reader",
 }
-"""What a daemon has started itself, by its program."""
+"""The module that each kind of child process of the daemon runs."""
 
 
 class Provider:
-    """One service provider. folder: all that is its own. fix_port, mqtt_port, api_port: for its clients.
+    """One service provider of the demo or a drill: its folder, ports and daemon process.
 
-    page_port: for their staff. staff: by the names by which they sign in.
-    environment: what its daemon is given beside the variables of this process. program: what it runs.
+    fix_port, mqtt_port, api_port: for its clients. page_port: for their users. staff: firms by user name.
+    environment: extra variables for its daemon. program: the release that it runs.
     """
 
     def __init__(
@@ -71,25 +71,25 @@ class Provider:
 
     @property
     def data(self) -> Path:
-        """What the node keeps; nothing in it but what the node wrote."""
+        """The node's data directory, which holds only what the node wrote."""
         return self.folder / "data"
 
     @property
     def store(self) -> Path:
-        """The node's database."""
+        """The path of the node's database."""
         return self.data / "yakujo.db"
 
     @property
     def log(self) -> Path:
-        """What the daemon says."""
+        """The path of the daemon's log file."""
         return self.folder / "yakujo.log"
 
     def client_folder(self, client: str, box: str) -> Path:
-        """A folder of a client that exchanges files: its "in", "out", "error" or "archive"."""
+        """Return a file client's "in", "out", "error" or "archive" folder."""
         return self.folder / client / box
 
     def token_file(self, client: str) -> Path:
-        """What a client of the API shows."""
+        """Return the path of the file with an API client's bearer token."""
         return self.folder / f"{client}.token"
 
     async def start(self) -> None:
@@ -103,11 +103,11 @@ class Provider:
 
     @property
     def code(self) -> int | None:
-        """The exit code of a daemon that has ended by itself; None where it runs or was not started."""
+        """The exit code of a daemon that has exited by itself; None if it runs or was not started."""
         return self._process.returncode if self._process is not None else None
 
     def check(self) -> None:
-        """Raise DemoError where the daemon has ended by itself."""
+        """Raise DemoError if the daemon has exited by itself."""
         if (code := self.code) is not None:
             last = self.log.read_text(errors="replace").strip().rpartition("\n")[2]
             raise DemoError(f"the daemon of {self.sp} ended with code {code}: {last[:500]} (see {self.log})")
@@ -125,7 +125,7 @@ class Provider:
             os.kill(self._pid_of(part), number)
 
     async def end(self) -> None:
-        """End the daemon and with it its children; also each nats-server whose daemon was killed."""
+        """Stop the daemon and its children, and any nats-server orphaned by a killed daemon."""
         process = self._process
         if process is not None and process.returncode is None:
             with suppress(ProcessLookupError):
@@ -141,7 +141,7 @@ class Provider:
             await end_orphan(folder / "nats.pid", str(folder / "nats.conf"), END_SECONDS)
 
     def has(self, part: ProviderProcess) -> bool:
-        """Whether there is such a process of this provider at present."""
+        """Return whether the provider currently has a process of this kind."""
         return self._found(part) is not None
 
     def _pid_of(self, part: ProviderProcess) -> int:
@@ -150,7 +150,7 @@ class Provider:
         return pid
 
     def _found(self, part: ProviderProcess) -> int | None:
-        """Found by its command line: a number in a file may by now be another process's."""
+        """Find a process by its command line, since a pid file may name an unrelated process by now."""
         daemon = self._process.pid if self._process is not None else None
         if part is ProviderProcess.DAEMON and daemon is not None:
             return daemon

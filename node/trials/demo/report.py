@@ -1,4 +1,4 @@
-"""What the demo has shown, as data."""
+"""The data model of the demo's final report, and its construction."""
 
 from collections import Counter
 from collections.abc import Iterator
@@ -37,13 +37,13 @@ FORMATS = {
 
 
 class DemoReportPart(BaseModel):
-    """Base of what a report is made of."""
+    """Base class of the immutable models in the demo's report."""
 
     model_config = ConfigDict(frozen=True)
 
 
 class StoryCount(DemoReportPart):
-    """Blocks with one story. as_expected: those of which every answer was as it had to be."""
+    """The number of demo blocks with one story, such as "matched". as_expected: those answered right."""
 
     story: str
     blocks: int
@@ -52,7 +52,7 @@ class StoryCount(DemoReportPart):
 
 
 class FieldCount(DemoReportPart):
-    """A field that differed. times: in blocks and funds, as told. example: one, as a client was told."""
+    """How often one field mismatched in the demo, in blocks and funds, with one reported example."""
 
     field: str
     times: int
@@ -60,7 +60,7 @@ class FieldCount(DemoReportPart):
 
 
 class ReportedRefusal(DemoReportPart):
-    """A refusal as a client was told."""
+    """A rejection of a demo message, as reported to the client that sent it."""
 
     client: str
     format: str
@@ -69,7 +69,7 @@ class ReportedRefusal(DemoReportPart):
 
 
 class ClientCount(DemoReportPart):
-    """What a client was told, by status, and where its native answers lie. example: one, on one line."""
+    """A demo client's answers counted by status. where: their paths. example: one, on one line."""
 
     client: str
     name: str
@@ -82,7 +82,7 @@ class ClientCount(DemoReportPart):
 
 
 class NodeHead(DemoReportPart):
-    """How far a node has applied the ledger; chain: a digest of all entries."""
+    """How far a demo node has applied the ledger. chain: a digest of all entries."""
 
     provider: str
     blocks: int
@@ -91,9 +91,9 @@ class NodeHead(DemoReportPart):
 
 
 class Secrecy(DemoReportPart):
-    """The search for plaintext at a provider that is no party to some relationships.
+    """The result of searching a provider's disk for plaintext of relationships it is not party to.
 
-    words: searched for. found: in this node's files. found_at_party: in those of one that may read them.
+    words: how many were sought. found: in this node's files. found_at_party: at a node that may read them.
     """
 
     provider: str
@@ -105,7 +105,7 @@ class Secrecy(DemoReportPart):
 
 
 class Seconds(DemoReportPart):
-    """How long it took."""
+    """The seconds that the demo spent starting, playing the scenario and checking the results."""
 
     start: float
     play: float
@@ -113,9 +113,9 @@ class Seconds(DemoReportPart):
 
 
 class DemoReport(DemoReportPart):
-    """All of it. as_expected: nothing differs from what the scenario expects.
+    """The full report of a demo run. as_expected: nothing deviates from the scenario.
 
-    duplicates_refused: messages that were sent twice and counted once. instructions: that custodians got.
+    duplicates_refused: messages sent twice and counted once. instructions: received by custodians.
     """
 
     as_expected: bool
@@ -137,7 +137,7 @@ class DemoReport(DemoReportPart):
 
 
 def report_of(demo: Demo, seed: int, seconds: Seconds, kept: Path | None) -> DemoReport:
-    """The report of a demo that has settled and still runs."""
+    """Build the report of a demo that has become idle and is still running."""
     told = Counter(chain.from_iterable(_instructed(demo)))
     due = due_instructions(demo.scenario.blocks, INSTRUCTING)
     deviations = [*demo.deviations(), *instruction_deviations(due, told)]
@@ -180,7 +180,7 @@ def _stories(demo: Demo) -> Iterator[StoryCount]:
 
 
 def _fields(demo: Demo) -> Iterator[FieldCount]:
-    """Fields that differed, each counted once per trade and fund: both sides are told of it."""
+    """Count the mismatched fields, once per trade and fund although both sides are notified."""
     told: dict[str, set[tuple[str, str]]] = {}
     examples: dict[str, str] = {}
     for client, answer in _all_heard(demo):
@@ -219,7 +219,7 @@ def _client(demo: Demo, firm: Firm, kept: Path | None) -> ClientCount:
 
 
 def _example(demo: Demo, firm: Firm) -> str:
-    """An answer that tells of a mismatch, else any, as its bytes say it; FIX with "|" between the fields."""
+    """Return a raw answer on one line, preferably a mismatch; FIX fields are separated by "|"."""
     told = [heard for client, heard in _all_heard(demo) if client == firm.client]
     told.sort(key=lambda heard: heard.status != MISMATCHED)
     raw = next((n.raw for n in demo.clients[firm.client].heard() if told and n.id == told[0].id), b"")
@@ -233,7 +233,7 @@ def _head(demo: Demo, sp: str) -> NodeHead:
 
 
 def _secrecy(demo: Demo) -> Iterator[Secrecy]:
-    """For each provider that is no party to some relationships; the broker's is party to all."""
+    """Search each provider's disk for plaintext, except the broker's, which is party to all trades."""
     words = {sp: foreign_words(demo.scenario, sp) for sp in demo.providers if sp != BROKER.sp}
     at_party = found_in(demo.providers[BROKER.sp].data, set().union(*words.values()))
     for sp, foreign in words.items():

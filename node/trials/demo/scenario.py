@@ -1,7 +1,7 @@
-"""The scenario is data: for each block what each side sends, and what each side must hear.
+"""The demo's scenario as data: for each block, what each side sends and must receive.
 
-A seed gives the same bytes each time. What is sent is what the firms' own systems would send; what must be
-heard follows from the figures that each side has, and from nothing that a node says.
+A seed always gives the same bytes. The expected answers follow from each side's figures alone, never from a
+node's output.
 """
 
 from collections.abc import Iterator
@@ -10,14 +10,14 @@ from dataclasses import dataclass, field, replace
 from node.trials.demo.figures import DemoFigures, Differences
 
 UNKNOWN = "UNKNOWN"
-"""What an answer calls a message whose reference could not be read."""
+"""The reference in an answer to a message whose own reference was unreadable."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sending:
-    """What a client sends at once: a FIX message, or a file.
+    """One FIX message or file that a demo client sends.
 
-    name: of the file; for FIX its delivery id.
+    name: the file's name, or the delivery id for FIX.
     """
 
     client: str
@@ -27,14 +27,13 @@ class Sending:
 
 @dataclass(frozen=True, slots=True)
 class Expected:
-    """All that a client must hear about one of its references.
+    """The answers that a demo client must receive about one of its references.
 
-    received: how often it is told that a message was received. refusals: for each refusal, what its problems
-    must name. final: the status at the end: "matched", "mismatched", "cancelled", or "" where none is due.
-    differences: exactly what must be told as different. passing: a mismatch on the way is in order.
-    again: how often it is sent again: each time its sender hears how it stands, or that it was received.
-    parts: its messages, the reference with "-1" and so on, may be answered by themselves; all of that counts.
-    taken_back: by another message of its sender. Whoever sends it again after that hears so.
+    received: the number of receipts. refusals: for each rejection, the texts that it must contain. final: the
+    last status: "matched", "mismatched", "cancelled", or "" for none. differences: exactly those that must be
+    reported. passing: an intermediate mismatch is allowed. again: the number of resends, each answered with a
+    status or a receipt. parts: its messages (reference plus "-1" and so on) may be answered separately.
+    taken_back: its sender cancels it, so a later resend is answered as cancelled.
     """
 
     client: str
@@ -51,12 +50,11 @@ class Expected:
 
 @dataclass(slots=True)
 class Block:
-    """One block of the scenario.
+    """One block trade of the demo's scenario, with its messages and expected answers.
 
-    story: what happens: "matched", "mismatched", "refused", "duplicate", "cancelled", "replaced".
-    affirms: what asset manager C answers to the broker's confirmations, by their references.
-    figures: what each side has said, for the proof that only the two sides can read it.
-    agreed: the figures that both sides agree on at the end; None where they do not.
+    story: "matched", "mismatched", "refused", "duplicate", "cancelled" or "replaced". affirms: whether
+    manager C affirms each of the broker's confirmations, by reference. figures: all that the sides sent, for
+    the plaintext search. agreed: the figures finally agreed, or None.
     """
 
     number: int
@@ -72,18 +70,18 @@ class Block:
 
 @dataclass(frozen=True, slots=True)
 class Scenario:
-    """All blocks, in the order in which they are played."""
+    """All block trades of a demo or drill, in the order in which they are sent."""
 
     blocks: tuple[Block, ...]
 
     def sendings(self, client: str) -> Iterator[Sending]:
-        """What one client sends, in order."""
+        """Yield the messages and files that one client sends, in order."""
         for block in self.blocks:
             yield from (sending for sending in block.sendings if sending.client == client)
 
     @property
     def expected(self) -> dict[tuple[str, str], Expected]:
-        """What must be heard, by client and reference."""
+        """The expected answers of all blocks, by client and reference."""
         found: dict[tuple[str, str], Expected] = {}
         for block in self.blocks:
             expect(found, block)
@@ -91,7 +89,7 @@ class Scenario:
 
 
 def expect(found: dict[tuple[str, str], Expected], block: Block) -> None:
-    """Add what must be heard of a block."""
+    """Add a block's expected answers to `found`, by client and reference."""
     for expected in block.expected:
         key = (expected.client, expected.reference)
         # Several messages whose reference nobody could read share one.

@@ -1,9 +1,8 @@
-"""Proof that a provider's disk holds no plaintext of relationships that it is no party to.
+"""A search of a provider's disk for plaintext of relationships that it is not party to.
 
-Words are taken from what the firms sent: references, accounts, funds' names, and amounts of at least seven
-digits (shorter ones occur by chance among times and numbers of all kinds). All bytes of a node's data are
-searched for each of them in UTF-8, CP932 and UTF-16; the same search at the other provider, which may read
-them, shows that it does find.
+The search words come from the firms' messages: references, accounts, fund names, and amounts of at least
+seven digits (shorter ones occur by chance). All of a node's data is searched in UTF-8, CP932 and UTF-16. As a
+control, the same search must find them at the provider that may read them.
 """
 
 import re
@@ -25,18 +24,18 @@ _NUMBERS: Final = (
     (re.compile(rb"(?:[0-9]\0){7,18}"), "utf-16-le"),
     (re.compile(rb"(?:\0[0-9]){7,18}"), "utf-16-be"),
 )
-"""Numbers of at least so many digits, in one byte and in two per digit."""
+"""Patterns for numbers of at least seven digits, with one byte or two per digit."""
 FILE_SUFFIX_MAX: Final = 6
 _FILE_NAME: Final = re.compile(rb"\.[a-z]+:$")
-"""What stands before a file's number on its disk; a node keeps "figures.fin:2561006.17" of each file."""
+"""The text before an inode number: a node records each file as "figures.fin:2561006.17"."""
 
 
 _WITH_MASTER_DATA: Final = (NETWORK_FILE, INDEX_FILE, f"{INDEX_FILE}-wal")
-"""All members read the names of all funds; the index of trades has them for whoever looks for one."""
+"""Files that may hold fund names: all members can read them, and the trade index needs them for search."""
 
 
 def words_of(scenario: Scenario, clients: Iterable[str]) -> set[str]:
-    """The words of the blocks of these asset managers."""
+    """Collect the references, accounts, fund names and amounts in these asset managers' blocks."""
     chosen = set(clients)
     found: set[str] = set()
     for block in scenario.blocks:
@@ -46,14 +45,14 @@ def words_of(scenario: Scenario, clients: Iterable[str]) -> set[str]:
 
 
 def foreign_words(scenario: Scenario, sp: str) -> set[str]:
-    """Words of relationships that the provider `sp` is no party to, less those that its own have too."""
+    """Return the search words that occur only in relationships that provider `sp` is not party to."""
     own = {manager.client for manager in (*MANAGERS, *GUESTS) if manager.sp == sp}
     others = {manager.client for manager in (*MANAGERS, *GUESTS)} - own
     return words_of(scenario, others) - words_of(scenario, own)
 
 
 def found_in(folder: Path, words: Iterable[str]) -> set[str]:
-    """Which of `words` stand in any file below `folder`, but for master data where a node keeps those."""
+    """Return the `words` found in files below `folder`, ignoring master data where it belongs."""
     search, network = _Search(words), folder / NETWORK_FILE
     master_data = set(search.in_bytes(network.read_bytes())) if network.exists() else set[str]()
     found = set[str]()
@@ -110,7 +109,7 @@ class _Search:
 
 
 def _stands_alone(raw: bytes, start: int, end: int, encoding: str) -> bool:
-    """Whether the number is no piece of a digest, no fraction of a time and not what a disk calls a file."""
+    """Return whether the number is not part of a digest, a fraction of a time or an inode number."""
     width = 1 if encoding == "latin-1" else 2
     before = raw[max(0, start - width) : start].decode(encoding, "replace")
     after = raw[end : end + width].decode(encoding, "replace")

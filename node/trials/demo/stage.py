@@ -1,4 +1,4 @@
-"""The demo as it runs: providers and clients brought up, the scenario played, everything ended again.
+"""The running demo: starts providers and clients, plays the scenario, and stops everything.
 
 async with Demo(scenario, folder) as demo:
     await demo.play()
@@ -40,12 +40,11 @@ BLOCKS_PER_FILE: Final = 5
 
 
 class Demo:
-    """Three providers and their clients, for use with `async with`.
+    """Three running providers and their simulated clients, for use with `async with`.
 
-    providers, clients: by name. verdict: what has been heard. sent: how many messages and files so far,
-    answers: how many came back. outstanding: references that have not heard all that is due.
-    prepared: makes the providers in a folder. listeners, guests: third parties and asset managers that the
-    providers serve beside the usual ones.
+    providers, clients: by name. verdict: checks the answers. sent, answers: counts so far. outstanding:
+    references that still await answers. prepared: creates the providers in a folder. listeners, guests: extra
+    third parties and asset managers to serve.
     """
 
     fix_client: type[DemoFixClient] = DemoFixClient
@@ -74,7 +73,7 @@ class Demo:
         self._tasks: list[asyncio.Task[None]] = []
 
     async def __aenter__(self) -> Self:
-        """Bring everything up; DemoError where that does not succeed."""
+        """Start the providers and clients. Raises DemoError if that fails."""
         try:
             await self._start()
         except BaseException:
@@ -88,27 +87,27 @@ class Demo:
         await self._end()
 
     async def play(self) -> None:
-        """Have all clients send all that the scenario says, each in its order, all at the same time."""
+        """Have all clients send their messages of the scenario concurrently, each client in order."""
         async with asyncio.TaskGroup() as group:
             for client in self.clients.values():
                 group.create_task(self._send(client), name=f"{client.firm.client} sends")
 
     async def trade(self, block: Block) -> None:
-        """Have both sides speak of a block, the investor first: it must have said the split to affirm."""
+        """Send both sides' messages of a block, the investor's first: it must allocate before it affirms."""
         for sending in sorted(block.sendings, key=lambda sending: sending.client == BROKER.client):
             await self.clients[sending.client].send(sending)
             self.sent += 1
 
     def expect(self, block: Block) -> None:
-        """Be ready for one more block than those of the scenario."""
+        """Add the expected answers of a block that is not in the scenario."""
         self.trades += 1
         self.verdict.expect(block)
         self._affirms |= block.affirms
 
     async def settle(self, patience: float = STALL_SECONDS_MAX) -> None:
-        """Return when all that is due was heard and all nodes rest, or when nothing happens any more.
+        """Wait until all expected answers have arrived and all nodes are idle, or progress stalls.
 
-        patience: for how many seconds nothing happens then.
+        patience: the seconds without progress that count as a stall.
         """
         loop = asyncio.get_running_loop()
         before, since = (0, 0), loop.time()
@@ -122,7 +121,7 @@ class Demo:
             await asyncio.sleep(LOOK_SECONDS)
 
     async def until(self, share: float) -> None:
-        """Return when this share of what is due has been heard; for whoever wants to disturb the play."""
+        """Wait until this fraction of the references is fully answered, for example to inject a fault."""
         due = len(self.verdict.expected)
         while self.outstanding > due * (1 - share):
             self.check()
@@ -130,16 +129,16 @@ class Demo:
             await asyncio.sleep(LOOK_SECONDS)
 
     def listen(self) -> int:
-        """Take in what the clients have heard; how many answers that is."""
+        """Collect the clients' new answers, and return the total number so far."""
         self.answers = self.verdict.listen(self.clients.values())
         return self.answers
 
     def entries(self) -> int:
-        """The size of the ledger, where it is longest."""
+        """Return the number of entries in the longest of the nodes' ledgers."""
         return max(entries_applied(provider) for provider in self.providers.values())
 
     def deviations(self) -> list[str]:
-        """All that is not as the scenario expects."""
+        """Describe every way in which answers, ledgers and deliveries deviate from the scenario."""
         self.listen()
         providers = tuple(self.providers.values())
         found = [
@@ -169,7 +168,7 @@ class Demo:
             await asyncio.sleep(LOOK_SECONDS)
 
     async def _end(self) -> None:
-        """End all that was started, the clients first."""
+        """Stop everything that was started, the clients first."""
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
@@ -187,7 +186,7 @@ class Demo:
         return DemoFolderClient(firm, provider, affirmations if firm is MANAGER_D else lambda _: ())
 
     def _affirmations(self, raw: bytes) -> Iterator[bytes]:
-        """What asset manager C answers to a confirmation, where it has not computed its own figures."""
+        """Yield asset manager C's reply to a confirmation, if it has not sent its own amounts."""
         message, fields = fix_fields(raw)
         if message == fix_messages.CONFIRMATION and fields["664"] in self._affirms:
             affirmed = self._affirms[fields["664"]]
@@ -220,7 +219,7 @@ class Demo:
         return len({entries_applied(provider) for provider in self.providers.values()}) == 1
 
     def check(self) -> None:
-        """Raise where a daemon or a client has ended by itself."""
+        """Raise if a daemon or a client has stopped by itself."""
         for provider in self.providers.values():
             provider.check()
         self._check_tasks()

@@ -1,4 +1,4 @@
-"""What happens to a block: each story says what both sides send, and what each must hear for it."""
+"""The stories of the demo's blocks: each scripts what both sides send and which answers they expect."""
 
 from collections.abc import Callable
 from copy import deepcopy
@@ -34,7 +34,7 @@ OTHER_CONTENT: Final = "used for other content"
 
 
 class Teller:
-    """Tells the stories of one manager's blocks. way: how the broker speaks this time."""
+    """A builder that fills a scenario block with messages and expected answers. way: the broker's."""
 
     def __init__(self, book: Book, block: Block, manager: Firm, way: BrokerReporting) -> None:
         self._book = book
@@ -47,18 +47,18 @@ class Teller:
 
     @property
     def agreed(self) -> DemoFigures | None:
-        """What both sides agree on in the end."""
+        """The figures that both sides finally agree on; None if the block does not match."""
         client = self._manager.client
         is_agreed = any(e.client == client and e.final == "matched" for e in self._block.expected)
         return self._figures if is_agreed else None
 
     def matched(self) -> None:
-        """Both sides say the same."""
+        """Script a trade for which both sides send the same figures."""
         self._broker(self._figures, "matched")
         self._investor(self._figures, "matched")
 
     def calculated(self) -> None:
-        """Asset manager C computes nothing: it splits the block and takes over what the agreed rules give."""
+        """Script a trade in which manager C only allocates, and accepts the amounts of the agreed rules."""
         self._broker(self._figures, "matched")
         split = native_messages.investors(
             self._reference("I"), self._manager, self._figures, own_figures=False
@@ -68,15 +68,15 @@ class Teller:
         self._block.figures.append(self._figures)
 
     def affirmed(self) -> None:
-        """Asset manager C or D splits the block and affirms the broker's figures."""
+        """Script a trade in which asset manager C or D allocates and affirms the broker's figures."""
         self._affirmed(refused="")
 
     def not_affirmed(self) -> None:
-        """Asset manager C does not affirm the figures of one fund."""
+        """Script a trade in which asset manager C does not affirm one fund's figures."""
         self._affirmed(refused=self._figures.shares[-1].fund.code)
 
     def mismatched(self, detail: str) -> None:
-        """The asset manager computes one thing otherwise."""
+        """Script a trade in which the asset manager's figures differ in `detail`, such as "price"."""
         if detail == "quantity":  # by its economics alone nobody could say that it is the same trade
             self._figures = replace(self._figures, order=self._reference("N"))
         theirs = MISMATCHES[detail](self._figures)
@@ -85,7 +85,7 @@ class Teller:
         self._investor(theirs, "mismatched", found)
 
     def repeated(self, *, by_broker: bool) -> None:
-        """One side sends a message a second time; it counts once."""
+        """Script a trade in which one side sends a message twice; it must count once."""
         messages = self._broker(self._figures, "matched")
         said = self._investor(self._figures, "matched")
         answered = [message for message in messages if message.is_answered]
@@ -96,7 +96,7 @@ class Teller:
         self._expect_again(again)
 
     def reused(self, *, by_broker: bool) -> None:
-        """One side gives a second message a reference that it used before; the second is refused."""
+        """Script a trade in which one side reuses a reference for other content, which is rejected."""
         messages = self._broker(self._figures, "matched")
         said = self._investor(self._figures, "matched")
         other = with_share(self._figures, commission=3)
@@ -109,7 +109,7 @@ class Teller:
         self._expect_refusal(again, OTHER_CONTENT)
 
     def cancelled(self, *, by_broker: bool) -> None:
-        """One side speaks and takes it back before the other side says anything."""
+        """Script a trade that one side sends and cancels, while the counterparty sends nothing."""
         if by_broker:
             self._way = BrokerReporting.REPORT
             [said] = self._broker(self._figures, "")
@@ -123,7 +123,7 @@ class Teller:
         ]
 
     def replaced(self, *, by_broker: bool) -> None:
-        """One side speaks with a wrong figure and replaces it by the right one."""
+        """Script a trade in which one side sends a wrong commission and then replaces the message."""
         wrong = with_share(self._figures, commission=7)
         if by_broker:
             self._way = BrokerReporting.REPORT
@@ -140,7 +140,7 @@ class Teller:
         self._say(right, Expected(right.client, right.reference, final="matched", passing=True))
 
     def refused_fix(self, fault: FixFault, *, by_broker: bool, mended: bool) -> None:
-        """A FIX message with a fault; when mended, it is sent again under the same reference and matches."""
+        """Script a rejected FIX message; if `mended`, it is resent under the same reference and matches."""
         self._way = BrokerReporting.REPORT
         sound = (
             self._broker_messages(self._figures)[0] if by_broker else self._investor_message(self._figures)
@@ -151,7 +151,7 @@ class Teller:
         self._refused(sound, fault.names, mended=mended)
 
     def refused_csv(self, fault: CsvFault, *, mended: bool) -> None:
-        """Rows with a fault."""
+        """Script a rejected CSV file; if `mended`, it is corrected, resent and matches."""
         sound = self._investor_message(self._figures)
         rows = deepcopy(sound.content)
         fault.change(rows)
@@ -159,7 +159,7 @@ class Teller:
         self._refused(sound, fault.names, mended=mended)
 
     def refused_iso(self, fault: IsoFault, *, mended: bool) -> None:
-        """A file with a fault; where a message is refused alone, the others wait for it."""
+        """Script a rejected ISO 20022 file; if only one message is rejected, the others wait for it."""
         sound = self._investor_message(self._figures)
         sending = sound.sending(times=2)
         self._block.sendings.append(replace(sending, raw=fault.change(sending.raw)))
@@ -177,7 +177,7 @@ class Teller:
         ]
 
     def unreadable(self, raw: bytes, names: tuple[str, ...]) -> None:
-        """A file of which nothing can be read."""
+        """Script a wholly unreadable file, whose rejection must contain `names`."""
         suffix = "csv" if self._manager is MANAGER_A else "xml"
         name = f"{self._reference('I')}.{suffix}"
         client = self._manager.client
@@ -205,7 +205,7 @@ class Teller:
     def _broker(
         self, figures: DemoFigures, final: str, found: Differences | None = None, *, passing: bool = False
     ) -> list[Message]:
-        """Have the broker say it; the messages."""
+        """Add the broker's messages and expected answers to the block; return the messages."""
         messages = self._broker_messages(figures)
         for message in messages:
             concerned = message.concerns(found or {})
@@ -218,7 +218,7 @@ class Teller:
     def _investor(
         self, figures: DemoFigures, final: str, found: Differences | None = None, *, passing: bool = False
     ) -> Message:
-        """Have the asset manager say it; the message."""
+        """Add the asset manager's message and expected answers to the block; return the message."""
         message = self._investor_message(figures)
         self._say(message, Expected(message.client, message.reference, 1, (), final, found or {}, passing))
         self._block.figures.append(figures)
@@ -230,7 +230,7 @@ class Teller:
             self._block.expected.append(expected)
 
     def _refused(self, message: Message, names: tuple[str, ...], *, mended: bool) -> None:
-        """What the refusal of `message` names; when mended, both sides then say the same."""
+        """Expect a rejection of `message` with `names`; if `mended`, both sides then send equal figures."""
         if not mended:
             self._block.expected.append(Expected(message.client, message.reference, 0, (names,)))
             return
@@ -239,20 +239,20 @@ class Teller:
         self._expect_refusal(message, *names)
 
     def _expect_again(self, message: Message) -> None:
-        """One answer more to `message`, which is sent once more."""
+        """Expect one more answer to `message`, which is resent."""
         for at, expected in enumerate(self._block.expected):
             if (expected.client, expected.reference) == (message.client, message.reference):
                 self._block.expected[at] = replace(expected, again=expected.again + 1)
 
     def _expect_refusal(self, message: Message, *names: str) -> None:
-        """One refusal more for what is expected of `message`."""
+        """Expect one more rejection of `message`."""
         for at, expected in enumerate(self._block.expected):
             if (expected.client, expected.reference) == (message.client, message.reference):
                 refusals = (*expected.refusals, names)
                 self._block.expected[at] = replace(expected, refusals=refusals)
 
     def _differences(self, theirs: DemoFigures) -> Differences:
-        """What the two sides' figures differ in, as far as both formats say it."""
+        """Compare the two sides' figures, as far as both formats carry them."""
         fund_gross = self._way is not BrokerReporting.REPORT and self._manager is not MANAGER_C
         block_gross = self._manager is not MANAGER_A
         return differences(self._figures, theirs, block_gross=block_gross, fund_gross=fund_gross)

@@ -1,4 +1,4 @@
-"""What a person sees of the demo: its progress while it runs, and tables at the end."""
+"""The demo's console output: a progress bar while it runs, and a summary or tables at the end."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterable, Sequence
@@ -24,7 +24,7 @@ EXAMPLE_CHARACTERS_MAX = 500
 
 @asynccontextmanager
 async def watched(demo: Demo, console: Console) -> AsyncIterator[None]:
-    """Show how far `demo` has come for as long as this lasts."""
+    """Show the demo's progress bar within the context."""
     columns = (
         TextColumn("{task.description}"),
         BarColumn(bar_width=12),
@@ -61,7 +61,7 @@ _TOLD = {
 
 
 def show(report: DemoReport, console: Console) -> None:
-    """Say in a few lines what has happened."""
+    """Print a short summary of the demo's report."""
     console.print(
         f"{report.blocks:,} trades, with {report.messages_sent:,} messages and files"
         f" of {len(report.clients)} firms at {len(report.heads)} service providers:"
@@ -86,7 +86,7 @@ def show(report: DemoReport, console: Console) -> None:
 
 
 def show_pages(providers: Sequence[Provider], console: Console) -> None:
-    """Print addresses that sign somebody of the broker and of an asset manager in."""
+    """Print one-time sign-in links to the web page for the broker and an asset manager."""
     console.print("\nSee the same day as the firms do. Each address signs you in once:")
     for provider in providers:
         sign_ins = SignIns(provider.data)
@@ -100,7 +100,7 @@ def show_pages(providers: Sequence[Provider], console: Console) -> None:
 
 
 def show_details(report: DemoReport, console: Console) -> None:
-    """Print all of it as tables."""
+    """Print the demo's full report as tables."""
     for table in (_stories(report), _fields(report), _refusals(report), _clients(report), _heads(report)):
         console.print(table)
     console.print(_secrecy(report))
@@ -127,7 +127,7 @@ def _fields(report: DemoReport) -> Table:
 
 
 def _refusals(report: DemoReport) -> Table:
-    """Some of each client's, of as many kinds as there is room for."""
+    """Tabulate a few rejections of each client, each of a different kind."""
     title = f"Refused: {len(report.refused)} messages; {report.duplicates_refused} came twice"
     table = _table(title, "client", "format", "reference", "the problem, as the client is told")
     for client in dict.fromkeys(refusal.client for refusal in report.refused):
@@ -155,7 +155,7 @@ def _clients(report: DemoReport) -> Table:
 
 
 def _from_body(example: str) -> str:
-    """As much as fits, without the header of XML."""
+    """Drop an example's XML header and truncate it to fit."""
     body = example[max(0, example.find("<SctiesTradConfStsAdvc>")) :]
     return body if len(body) <= EXAMPLE_CHARACTERS_MAX else body[:EXAMPLE_CHARACTERS_MAX] + " …"
 

@@ -1,4 +1,4 @@
-"""What was heard held against what had to be heard: every deviation, in one sentence each."""
+"""Comparison of the answers that demo clients received with those that the scenario expects."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
@@ -22,9 +22,9 @@ from node.trials.demo.scenario import UNKNOWN, Block, Expected, expect
 
 @dataclass(slots=True)
 class Verdict:
-    """All that the clients have heard, by client and reference, in the order in which it came.
+    """The demo clients' received answers, by client and reference, checked against the expected ones.
 
-    copies: of the other side's messages, by client. unsound: answers that break their own format's rules.
+    copies: counts of copied counterparty messages, by client. unsound: answers invalid in their own format.
     """
 
     expected: dict[tuple[str, str], Expected]
@@ -39,12 +39,12 @@ class Verdict:
         self._changed = set(self.expected)
 
     def expect(self, block: Block) -> None:
-        """Expect what is due of one more block."""
+        """Add the expected answers of one more block."""
         expect(self.expected, block)
         self._changed |= {(expected.client, expected.reference) for expected in block.expected}
 
     def listen(self, clients: Iterable[DemoClient]) -> int:
-        """Take in what is new; how many answers there are by now."""
+        """Collect the clients' new answers, and return the total number so far."""
         for client in clients:
             name = client.firm.client
             for native in client.heard():
@@ -67,13 +67,13 @@ class Verdict:
             self._changed.add(key)
 
     def _key(self, client: str, reference: str) -> tuple[str, str]:
-        """What is expected for a reference, which may be that of a part."""
+        """Return the key of the expectation for a reference, which may be that of one part."""
         whole = self.expected.get((client, reference.rpartition("-")[0]))
         is_part = whole is not None and whole.parts and (client, reference) not in self.expected
         return (client, whole.reference) if whole is not None and is_part else (client, reference)
 
     def outstanding(self) -> int:
-        """How many references have not heard all that is due."""
+        """Count the references that still await an expected answer."""
         for key in self._changed & self.expected.keys():
             is_lacking = any(self._missing(key, self.expected[key]))
             (self._lacking.add if is_lacking else self._lacking.discard)(key)
@@ -81,7 +81,7 @@ class Verdict:
         return len(self._lacking)
 
     def deviations(self) -> dict[tuple[str, str], list[str]]:
-        """What is missing, and what should not be, by client and reference; only where there is any."""
+        """Describe the missing and unexpected answers, by client and reference."""
         found = {key: list(self._missing(key, expected)) for key, expected in self.expected.items()}
         for key, answers in self.heard.items():
             if key in self.expected:
@@ -108,7 +108,7 @@ class Verdict:
 
 
 def _final(answers: list[HeardAnswer]) -> str:
-    """The last status that is neither a receipt nor a refusal."""
+    """Return the last status that is neither a receipt nor a rejection."""
     last = [answer.status for answer in answers if answer.status not in (RECEIVED, REFUSED)]
     return last[-1] if last else ""
 
@@ -127,7 +127,7 @@ def _is_shown(scope: str, told: Iterable[tuple[str, str]]) -> bool:
 
 
 def _wrong(expected: Expected, answers: list[HeardAnswer]) -> Iterator[str]:
-    """What was heard and should not have been."""
+    """Describe the answers that were received but not expected."""
     counts = Counter(answer.status for answer in answers)
     for status, due in ((RECEIVED, expected.received + expected.again), (REFUSED, len(expected.refusals))):
         if counts[status] > due and not expected.parts:
@@ -149,7 +149,7 @@ def _wrong(expected: Expected, answers: list[HeardAnswer]) -> Iterator[str]:
 
 
 def _unequal(expected: Expected, answers: list[HeardAnswer]) -> Iterator[str]:
-    """Differences that are told and not there, or told with other values."""
+    """Describe reported differences that are unexpected or have wrong values."""
     if expected.passing:
         return
     for key, values in _told(answers).items():
@@ -160,7 +160,7 @@ def _unequal(expected: Expected, answers: list[HeardAnswer]) -> Iterator[str]:
 
 
 def _unnamed(expected: Expected, answers: list[HeardAnswer]) -> Iterator[str]:
-    """Refusals that do not name what they must; each one is held against one answer."""
+    """Describe expected rejections that no answer contains; each answer satisfies only one."""
     texts = ["; ".join(answer.problems) for answer in answers if answer.status == REFUSED]
     for names in expected.refusals:
         fitting = next((text for text in texts if all(name in text for name in names)), None)

@@ -1,8 +1,8 @@
-"""Drills: faults that are brought about on this machine, and whether what must hold did hold.
+"""Drills: inject faults into a local network, and check that its invariants hold.
 
     report = run_drill(DrillOptions("kills", seed=7))
 
-Each sets up three service providers as the demo does, daemons, nats-servers and FIX engines, all real.
+Each drill starts three service providers as the demo does, with real daemons, nats-servers and FIX engines.
 """
 
 import asyncio
@@ -36,9 +36,9 @@ __all__ = ["DRILLS", "DemoError", "Drill", "DrillOptions", "DrillReport", "Promi
 
 @dataclass(frozen=True, slots=True)
 class Drill:
-    """One drill. brings: what it brings about. seconds, count: as asked where nothing else is said.
+    """The definition of one fault drill. brings: a description of the fault. seconds, count: defaults.
 
-    counts: what `count` counts; empty where it means nothing here.
+    counts: the unit of `count`; empty if the drill ignores it.
     """
 
     play: Callable[[Asked, Account], Awaitable[None]]
@@ -143,12 +143,11 @@ DRILLS: Final[dict[str, Drill]] = {
 
 @dataclass(frozen=True, slots=True)
 class DrillOptions:
-    """How a drill is to be played.
+    """Options of a drill run.
 
-    folder: where the nodes' and clients' files are made and kept; None: where they are removed at the end.
-    seconds, count: None for the drill's own. program: the folder of another release, to upgrade from.
-    processes: how many work for each node.
-    watcher: told of each line as it happens.
+    folder: where to keep the nodes' and clients' files; None for a temporary folder. seconds, count: None for
+    the drill's defaults. program: the folder of another release to upgrade from. processes: per node.
+    watcher: called with each line of progress.
     """
 
     name: str
@@ -162,7 +161,7 @@ class DrillOptions:
 
 
 def run_drill(options: DrillOptions) -> DrillReport:
-    """Play a drill. Raises DemoError where there is none of that name, or its folder is in use."""
+    """Run a drill and return its report. Raises DemoError for an unknown name or a non-empty folder."""
     if options.name not in DRILLS:
         raise DemoError(f"there is no drill {options.name}: `yakujo drill --list` names them")
     if options.folder is None:
@@ -208,7 +207,7 @@ def _run(options: DrillOptions, folder: Path) -> DrillReport:
 
 
 def _reasons(error: Exception) -> list[str]:
-    """Why a drill does not go on, each reason once. Raises again what is a fault of its own."""
+    """List the distinct reasons why a drill aborted. Re-raises a group with errors other than DemoError."""
     if not isinstance(error, ExceptionGroup):
         return [str(error)]
     expected, others = error.split(DemoError)

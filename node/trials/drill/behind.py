@@ -1,4 +1,4 @@
-"""A node that was away while the ledger grew catches up, and says how fast."""
+"""Drill: a node is down while the ledger grows, then catches up; the drill reports its speed."""
 
 import asyncio
 from collections.abc import Iterator
@@ -25,7 +25,7 @@ SETTLE_SECONDS_MAX: Final = 600.0
 
 
 async def behind(asked: Asked, account: Account) -> None:
-    """The ledger grows by asked.count entries while the node is away."""
+    """Stop a node, grow the ledger by `asked.count` entries, and check that the node catches up."""
     async with Stage(asked, account, Scenario(())) as stage:
         away, grows = stage.providers[AWAY], stage.providers[MANAGER_A.sp]
         await stage.level()
@@ -48,7 +48,7 @@ async def behind(asked: Asked, account: Account) -> None:
 
 
 async def _grow(stage: Stage, provider: Provider, size: int) -> int:
-    """Have asset manager A send allocations until the ledger has so many entries; how many it sent."""
+    """Have asset manager A send allocations until the ledger has `size` entries; return how many."""
     files, sent = _files(), 0
     growing = asyncio.create_task(
         _progress(stage.account, "the ledger grows", provider, entries_applied(provider), size)
@@ -66,7 +66,7 @@ async def _grow(stage: Stage, provider: Provider, size: int) -> int:
 
 
 async def _progress(account: Account, what: str, provider: Provider, start: int, size: int) -> None:
-    """Return when a node has applied so many entries; tell meanwhile how far it is, and how fast."""
+    """Wait until a node has applied `size` entries, logging its progress and rate."""
     loop = asyncio.get_running_loop()
     began = told = loop.time()
     while (at := entries_applied(provider)) < size:

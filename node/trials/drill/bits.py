@@ -1,4 +1,4 @@
-"""One bit flips in a member's copy of the stream while its server is stopped."""
+"""Drill: one bit flips in a member's copy of the ledger stream while its server is stopped."""
 
 import asyncio
 import json
@@ -26,7 +26,7 @@ FILLING_BYTES, FILLING_COUNT = 400_000, 30
 
 
 async def flipped_bit(asked: Asked, account: Account) -> None:
-    """The firms go on trading while the member with the damaged copy is started, for asked.seconds in all."""
+    """Corrupt a server's stream file during `asked.seconds` of trading; check detection and repair."""
     scenario = trades(mixed(2), asked.seed)
     half = len(scenario.blocks) // 2
     async with Stage(asked, account, scenario) as stage:
@@ -51,9 +51,9 @@ async def flipped_bit(asked: Asked, account: Account) -> None:
 
 
 async def _fill(stage: Stage) -> list[int]:
-    """Fill the server's first file, for what is cut off a server's last one is no hole; the sequences of it.
+    """Fill the server's first file and return the sequences used; a truncated last file leaves no gap.
 
-    Bytes that are no block do: all nodes keep them, and pass over them alike.
+    Malformed blocks serve as filler: all nodes archive them and skip them alike.
     """
     async with engine_of(stage.providers[SP]) as client:
         found = [await published(client, SP, FILLING + bytes(FILLING_BYTES)) for _ in range(FILLING_COUNT)]
@@ -63,7 +63,7 @@ async def _fill(stage: Stage) -> list[int]:
 
 
 def flip(path: Path, random: Random) -> int:
-    """Flip one bit in the middle half of a file; which."""
+    """Flip a random bit in the middle half of a file, and return its index."""
     bits = 8 * path.stat().st_size
     bit = random.randrange(bits // 4, 3 * bits // 4)
     with path.open("r+b") as file:
@@ -75,7 +75,7 @@ def flip(path: Path, random: Random) -> int:
 
 
 def _unfound(provider: Provider, logged: int) -> Iterator[str]:
-    """What the daemon's log, from this byte on, lacks: the guard's word before the node's."""
+    """Report if the log, from byte `logged` on, lacks the watchdog's fencing before the node's start."""
     events = list(_events(provider, logged))
     fenced = next((n for n, one in enumerate(events) if one.get("state") == FENCED), None)
     runs = next((n for n, one in enumerate(events) if one.get("event") == RUNS), len(events))
@@ -96,7 +96,7 @@ def _events(provider: Provider, logged: int) -> Iterator[dict[str, Any]]:
 
 
 async def _unhealed(stage: Stage, provider: Provider) -> list[str]:
-    """How the server's copy differs from what its node has archived, once it has had time to mend."""
+    """Wait for the server's copy to be repaired; if it is not, report how it differs from the archive."""
     due, found = head_of(provider).sequence, None
     for _ in range(round(PATIENCE_SECONDS)):
         found = await copy_of(provider)

@@ -1,4 +1,4 @@
-"""One node's clock is an hour ahead, then an hour behind: nothing of the ledger may hang on it."""
+"""Drill: one node's clock is an hour ahead, then an hour behind; the ledger must not depend on it."""
 
 import asyncio
 import sys
@@ -21,7 +21,7 @@ LIBRARY: Final = "libfaketimeMT.so.1"
 
 
 async def clock(asked: Asked, account: Account) -> None:
-    """Ahead for the first half of the day, behind for the second."""
+    """Trade with one daemon's clock an hour ahead for the first half, and an hour behind for the rest."""
     library = _library()
 
     def prepared(folder: Path) -> tuple[Provider, ...]:
@@ -46,7 +46,7 @@ async def clock(asked: Asked, account: Account) -> None:
 
 
 def _library() -> Path:
-    """libfaketime, which gives a process another clock. Raises ImpossibleError."""
+    """Find libfaketime, which shifts a process's clock. Raises ImpossibleError."""
     places = sorted(Path("/usr/lib").glob(f"**/faketime/{LIBRARY}")) if sys.platform == "linux" else []
     if not places:
         raise ImpossibleError(f"{LIBRARY} is not there: install faketime (Debian, Ubuntu) to play this drill")
@@ -54,7 +54,7 @@ def _library() -> Path:
 
 
 def _set(provider: Provider, library: Path, seconds: int) -> None:
-    """Have the daemon see another time of day. Its monotonic clock stays: a machine's does too."""
+    """Shift the daemon's wall clock. Its monotonic clock is left alone, as on a real machine."""
     provider.environment = {
         "LD_PRELOAD": str(library),
         "FAKETIME": f"{seconds:+d}s",
@@ -63,7 +63,7 @@ def _set(provider: Provider, library: Path, seconds: int) -> None:
 
 
 async def _is_off(stage: Stage, provider: Provider, seconds: int) -> None:
-    """Wait until the daemon's own heartbeat shows that the clock is as it should be."""
+    """Wait until the daemon's heartbeat shows the shifted clock."""
 
     def is_off() -> bool:
         pulse = read_pulse(provider.data)

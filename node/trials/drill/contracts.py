@@ -1,4 +1,4 @@
-"""A node whose contract computes another result than the other side's."""
+"""Drill: one node's matching contract computes a different result from the counterparty's node."""
 
 import os
 import shutil
@@ -32,11 +32,11 @@ def _lenient(view, entry, rules, contract):
 
 CONTRACTS[NEWEST] = _lenient
 """
-"""What the altered node runs, under the right contract's name: it overlooks differences in commission."""
+"""Code that the altered node runs under the real contract's name; it ignores differences in commission."""
 
 
 async def contracts(asked: Asked, account: Account) -> None:
-    """Trades that the two sides' nodes judge alike, and some that they do not, within asked.seconds."""
+    """Trade with one node's contract altered; check that differing results are disputed, not delivered."""
     scenario = _scenario(asked.seed)
 
     def prepared(folder: Path) -> tuple[Provider, ...]:
@@ -66,9 +66,9 @@ async def contracts(asked: Asked, account: Account) -> None:
 
 
 def altered(folder: Path, alteration: str) -> dict[str, str]:
-    """An altered copy of the canonical package, and what has one daemon run it; nothing else is changed.
+    """Copy and patch the `canonical` package; return the variables that make one daemon use the copy.
 
-    alteration: Python text at the end of its register of contracts.
+    alteration: Python source appended to the registry of contracts.
     """
     original, package = Path(canonical.__file__).parent, folder / canonical.__name__
     shutil.copytree(original, package, ignore=shutil.ignore_patterns("__pycache__"))
@@ -92,7 +92,7 @@ def _is_judged_otherwise(block: Block) -> bool:
 
 
 def _untold(block: Block) -> Block:
-    """Both sides hear that their messages were received, and nothing else."""
+    """Return the block with only receipts expected, and no result."""
     expected = [replace(one, final="", differences={}) for one in block.expected]
     return replace(block, expected=expected)
 

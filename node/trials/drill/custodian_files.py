@@ -1,4 +1,4 @@
-"""What must hold of all that a custodian was told, by its files alone."""
+"""Checks of the settlement instructions that a custodian received, based only on its files."""
 
 import re
 from collections import Counter
@@ -12,7 +12,7 @@ _NET: Final = re.compile(rb":19A::SETT//JPY(\d+),|<SttlmAmt>\s*<Amt Ccy=\"JPY\">
 
 
 def deviations(told: Sequence[bytes], due: Counter[int]) -> Iterator[str]:
-    """What a custodian was told too much or not. due: the net amounts of what stands."""
+    """Describe missing, duplicate and surplus instructions. due: net amounts of the trades that stand."""
     references = Counter(found_in(REFERENCE, raw) for raw in told)
     taken_back = Counter(found_in(TAKEN_BACK, raw) for raw in told if TAKEN_BACK.search(raw))
     new = {found_in(REFERENCE, raw): raw for raw in told if not TAKEN_BACK.search(raw)}
@@ -32,6 +32,6 @@ def deviations(told: Sequence[bytes], due: Counter[int]) -> Iterator[str]:
 
 
 def found_in(pattern: re.Pattern[bytes], raw: bytes) -> str:
-    """What one of a pattern's groups has found; empty where none has."""
+    """Return the first non-empty group that `pattern` captures in `raw`; "" if it does not match."""
     found = pattern.search(raw)
     return next(part for part in found.groups() if part).decode() if found is not None else ""

@@ -1,7 +1,7 @@
-"""Custodians while servers and daemons are killed: told once of each trade that stands, and of its end.
+"""Drill: custodians get each instruction and cancellation exactly once while processes are killed.
 
-A broker and an asset manager agree on trades, change some of them and take others back. Their custodians
-confirm each cancellation a little later. What they were told is counted by their files alone.
+A broker and an asset manager agree trades, amend some and cancel others. Their custodians confirm each
+cancellation a little later. The check uses only the custodians' files.
 """
 
 import asyncio
@@ -29,7 +29,7 @@ TRADES_PER_KILL: Final = 10
 
 
 async def custodians(asked: Asked, account: Account) -> None:
-    """asked.count kills, and ten trades around each. The firms are served for asked.seconds in between."""
+    """Kill processes `asked.count` times, with ten trades each, and check the custodians' instructions."""
     async with _Stage(asked, account) as stage:
         await until_booked(stage.providers.values(), SIDES)
         random = Random(asked.seed)  # noqa: S311 - for play, and the same each time
@@ -60,7 +60,7 @@ async def custodians(asked: Asked, account: Account) -> None:
 
 
 async def _until(stage: Stage, market: Market, condition: Callable[[], bool], what: str) -> None:
-    """Return when something holds. Raises DemoError where nothing happens any more before that."""
+    """Wait until the condition holds. Raises DemoError if progress stalls first."""
     while not condition():
         await stage.until_true(partial(_is_on, condition, market, market.heard), what)
 
@@ -78,7 +78,7 @@ class _Stage(Stage):
 
 
 def _prepared(folder: Path) -> tuple[Provider, ...]:
-    """Both sides have a system that writes files in the canonical layout, and a custodian."""
+    """Create providers at which both sides have a canonical folder client and a custodian."""
     providers = prepare(folder)
     add_custodians(providers, SIDES)
     for firm in SIDES:

@@ -1,6 +1,6 @@
-"""A broker and an asset manager that agree on trades, change some and cancel others, and their custodians.
+"""A simulated broker, asset manager and their custodians, which agree, amend and cancel trades.
 
-Both write files in the canonical layout. Each custodian confirms a cancellation a little later.
+Both firms write files in the canonical layout. Each custodian confirms a cancellation a little later.
 """
 
 import asyncio
@@ -30,7 +30,7 @@ ANSWER_SECONDS_MAX: Final = 3.0
 
 
 class Fate(StrEnum):
-    """What becomes of a trade once both sides have agreed on it."""
+    """The plan for a trade of the custodians drill after it is agreed: keep, amend, cancel, or both."""
 
     STANDS = "stands"
     AMENDED = "amended"
@@ -40,7 +40,7 @@ class Fate(StrEnum):
 
 @dataclass(slots=True)
 class Deal:
-    """A trade. figures: those that hold now. waits: the broker's message whose end is to be heard next."""
+    """A trade in the custodians drill. figures: current. waits: broker reference awaiting its result."""
 
     number: int
     fate: Fate
@@ -50,14 +50,14 @@ class Deal:
 
     @property
     def nets(self) -> list[int]:
-        """What custodians should have in the end."""
+        """The net amounts for which custodians must finally hold instructions; none if cancelled."""
         is_gone = self.fate in (Fate.CANCELLED, Fate.BOTH)
         return [] if is_gone else [one.net for one in self.figures.shares]
 
 
 @dataclass(slots=True)
 class Files:
-    """A firm's side of the folders that it has with its provider."""
+    """The input and output folders through which a simulated firm exchanges files with its provider."""
 
     inbox: Path
     outbox: Path
@@ -65,26 +65,26 @@ class Files:
     seen: set[str] = field(default_factory=set)
 
     def write(self, name: str, raw: bytes) -> None:
-        """Hand a file over, whole."""
+        """Write a file atomically into the provider's input folder."""
         temporary = self.inbox / f".{name}.tmp"
         temporary.write_bytes(raw)
         temporary.replace(self.inbox / f"{name}.{self.extension}")
 
     def new(self) -> Iterator[bytes]:
-        """What has come since."""
+        """Yield the contents of the output files that have not been read yet."""
         for file in sorted(self.outbox.glob(f"*.{self.extension}")):
             if file.name not in self.seen:
                 self.seen.add(file.name)
                 yield file.read_bytes()
 
     def is_read(self) -> bool:
-        """Whether both sides have read all that is there."""
+        """Return whether the firm and the provider have each read all of the other's files."""
         names = (file.name for file in self.outbox.glob(f"*.{self.extension}"))
         return self.seen.issuperset(names) and not any(self.inbox.glob(f"*.{self.extension}"))
 
 
 def deal(number: int, random: Random) -> Deal:
-    """A trade of one fund, whose net amount no other has."""
+    """Draw a random single-fund trade with a unique net amount, for the custodians drill."""
     fund, buys = random.choice(MANAGER_A.funds), random.choice((True, False))
     part = share(fund, 1_000 + number, PRICE, buys=buys)
     figures = DemoFigures(buys, random.choice(SECURITIES), part.quantity, PRICE, (part,), f"N{number}")
@@ -92,19 +92,19 @@ def deal(number: int, random: Random) -> Deal:
 
 
 def desk_name(firm: Firm) -> str:
-    """What a firm's own system is called at its provider."""
+    """Return the client name under which the provider serves a firm's own system in this drill."""
     return f"{firm.client}-desk"
 
 
 def files_of(stage: Stage, client: str, extension: str) -> Files:
-    """The folders of a firm's own system, or of its custodian."""
+    """Return the exchange folders of a firm's own system or of its custodian."""
     sp = next(firm.sp for firm in SIDES if client.startswith(firm.client))
     provider = stage.providers[sp]
     return Files(provider.client_folder(client, "in"), provider.client_folder(client, "out"), extension)
 
 
 class Market:
-    """Both firms and their custodians at work."""
+    """The simulated broker, asset manager and custodians of the custodians drill."""
 
     def __init__(self, stage: Stage, deals: list[Deal], random: Random) -> None:
         self._stage = stage
@@ -119,7 +119,7 @@ class Market:
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
-        """Have all answer one another meanwhile."""
+        """Have the firms and custodians react to incoming files within the context."""
         tasks = [
             asyncio.create_task(self._trade(), name="firms"),
             *(
@@ -137,7 +137,7 @@ class Market:
                     raise error
 
     def open(self, deals: Iterable[Deal]) -> None:
-        """Have both sides state some trades."""
+        """Submit both sides of each trade."""
         for deal in deals:
             name = f"I{deal.number}"
             self._manager.write(name, json_messages.written(name, deal.figures))
@@ -145,19 +145,19 @@ class Market:
 
     @property
     def heard(self) -> int:
-        """How many files all have read."""
+        """The total number of files that the firms and custodians have read."""
         return sum(len(one.seen) for one in (self._broker, self._manager, *self._custodians.values()))
 
     def has_heard_since(self, heard: int) -> bool:
-        """Whether anybody has read more files than so many."""
+        """Return whether the firms and custodians have read more than `heard` files in total."""
         return self.heard > heard
 
     def is_over(self) -> bool:
-        """Whether each trade has come to its end."""
+        """Return whether every trade has reached its planned final state."""
         return all(deal.is_over for deal in self._deals)
 
     def is_quiet(self) -> bool:
-        """Whether nobody has anything more to say."""
+        """Return whether the custodians and all nodes have nothing left to process."""
         is_read = all(files.is_read() for files in self._custodians.values())
         return is_read and not self._answering and all(map(is_quiet, self._stage.providers.values()))
 
@@ -177,7 +177,7 @@ class Market:
         self._manager.write(name, _message(said | {"broker": {"lei": BROKER.lei}}))
 
     def _go_on(self, name: str, status: str) -> None:
-        """Do what comes next once the broker has heard the end of a message of its own."""
+        """Take a trade's next step once the broker has the final status of its last message."""
         deal = self._waiting.get(name)
         if deal is None or status not in (AnswerStatus.MATCHED, AnswerStatus.CANCELLED):
             return
@@ -220,7 +220,7 @@ def _message(said: dict[str, Any]) -> bytes:
 
 
 def _confirmation(reference: str, figures: DemoFigures, **more: str) -> bytes:
-    """The same as the asset manager says, in the broker's words."""
+    """Build the broker's confirmation with the same figures as the asset manager's message."""
     [said] = json.loads(json_messages.written(reference, figures))["messages"]
     del said["broker"]
     return _message({**said, "kind": "confirmation", "investor": {"lei": MANAGER_A.lei}, **more})
@@ -245,4 +245,4 @@ def _cancelled_iso(reference: str) -> str:
 
 
 _CANCELLED: Final = {"fin": _cancelled_mt, "xml": _cancelled_iso}
-"""What a custodian answers to a cancellation, by how its files end."""
+"""Builders of a custodian's reply to a cancellation, by file extension."""

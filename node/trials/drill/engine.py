@@ -1,4 +1,4 @@
-"""A provider's nats-server, spoken to directly: what a member's operator can do, and a node never does."""
+"""Direct access to a provider's nats-server, which a member's operator has and a node never uses."""
 
 import asyncio
 import json
@@ -24,7 +24,7 @@ ASKED_MAX: Final = 20
 
 @asynccontextmanager
 async def engine_of(provider: Provider) -> AsyncIterator[Client]:
-    """A connection to a provider's nats-server, with the password that lies on its disk."""
+    """Connect to a provider's nats-server with the password from its data directory."""
     url = f"nats://127.0.0.1:{_ledger(provider).client_port}"
     password = (provider.data / "nats" / "client.password").read_text().strip()
     client = await nats.connect(url, user=USER, password=password)
@@ -35,13 +35,13 @@ async def engine_of(provider: Provider) -> AsyncIterator[Client]:
 
 
 async def published(client: Client, sp: str, block: bytes) -> int:
-    """Put bytes on the ledger as if they were a block of `sp`; the sequence at which they stand."""
+    """Publish bytes to the ledger stream as if they were a block of `sp`; return their sequence."""
     acknowledged = await client.request(f"ledger.{sp}", block, timeout=ANSWER_SECONDS)
     return int(json.loads(acknowledged.data)["seq"])
 
 
 async def leader(client: Client) -> str | None:
-    """The SP whose server leads the stream; None where none does now."""
+    """Return the provider whose nats-server leads the ledger stream; None if there is no leader now."""
     with suppress(nats.errors.Error):
         answer = await client.request(f"$JS.API.STREAM.INFO.{STREAM}", b"{}", timeout=ANSWER_SECONDS)
         found: dict[str, Any] = json.loads(answer.data)
@@ -50,7 +50,7 @@ async def leader(client: Client) -> str | None:
 
 
 async def lead(client: Client, sp: str) -> bool:
-    """Have an SP's server lead the stream; whether it does now."""
+    """Try to make the nats-server of `sp` the ledger stream's leader; return whether it leads now."""
     wish = json.dumps({"placement": {"preferred": sp}}).encode()
     for _ in range(ASKED_MAX):
         if await leader(client) == sp:
@@ -62,7 +62,7 @@ async def lead(client: Client, sp: str) -> bool:
 
 
 async def copy_of(provider: Provider) -> Copy | None:
-    """What a provider's server says that it holds of the stream; None where it says nothing now."""
+    """Query a provider's nats-server for the state of its copy of the stream; None if unavailable."""
     url = f"http://127.0.0.1:{_ledger(provider).monitor_port}"
     with suppress(OSError, ValueError):
         return copy_in(await monitored(url, "/jsz?accounts=true&streams=true&config=true"), STREAM)

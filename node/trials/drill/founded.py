@@ -1,4 +1,4 @@
-"""Three providers whose folders another release has made, by its own commands as its docs have them.
+"""Setup of three providers' folders by another release, using that release's documented commands.
 
 providers = founded(program_in(Path("yakujo-0.1")), folder)
 """
@@ -17,12 +17,12 @@ from node.trials.demo.program import Program
 from node.trials.demo.providers import Provider
 
 TRADING: Final = (*FIRMS, MANAGER_G)
-"""One on FIX and one on the API, and files of CSV and of ISO 20022: the first release has these."""
+"""The firms of the upgrade drill, on what the first release supports: FIX, the API, CSV and ISO 20022."""
 CARD_FILE: Final = "member.toml"
 
 
 def founded(program: Program, folder: Path) -> tuple[Provider, ...]:
-    """The providers, before their first start. Raises DemoError where a command fails."""
+    """Create three providers with the commands of `program`. Raises DemoError if a command fails."""
     served = {sp: [firm for firm in TRADING if firm.sp == sp] for sp in PROVIDERS}
     ports = free_ports()
     providers = tuple(Provider(sp, folder / sp, *ports[sp][3:]) for sp in PROVIDERS)
@@ -43,7 +43,7 @@ def founded(program: Program, folder: Path) -> tuple[Provider, ...]:
 
 
 def _cards(folder: Path, served: Mapping[str, Iterable[Firm]]) -> Iterator[tuple[str, ...]]:
-    """The commands by which all make their keys, and the institutions sign their providers' cards."""
+    """Yield the commands that create all keys and have the institutions sign their providers' cards."""
     for firm in TRADING:
         yield "identity", str(folder / "institutions" / firm.lei), "--institution", firm.lei
     for sp, firms in served.items():
@@ -58,7 +58,7 @@ def _cards(folder: Path, served: Mapping[str, Iterable[Firm]]) -> Iterator[tuple
 
 
 def _plan() -> dict[str, Any]:
-    """The market's plan in words of every release: how sides agree was no rule at first."""
+    """Return the demo's plan without the `agreeing` rule, which the first releases lack."""
     planned = plan((MANAGER_G,))
     rules = {name: rule for name, rule in RULES.items() if name != "agreeing"}
     relationships = [{**one, "rules": rules} for one in planned["relationships"]]
@@ -66,9 +66,9 @@ def _plan() -> dict[str, Any]:
 
 
 def _make_network(program: Program, providers: tuple[Provider, ...]) -> None:
-    """The network file, signed by all founders, in each folder.
+    """Put the network file, signed by all founders, into each folder.
 
-    Each founder adds its signature to the file that has those of the founders before.
+    Each founder adds its signature to the file that holds the earlier ones.
     """
     first, *others = (provider.folder for provider in providers)
     write_tree(first / "plan.toml", _plan())

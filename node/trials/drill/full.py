@@ -1,4 +1,4 @@
-"""One node's disk gets low, then full, and has room again."""
+"""Drill: one node's disk runs low, fills up, and then has free space again."""
 
 import asyncio
 import os
@@ -32,7 +32,7 @@ RESIZES_MAX: Final = 100  # until nothing is written meanwhile
 
 
 async def full_disk(asked: Asked, account: Account) -> None:
-    """The disk is low, then full, each for asked.seconds."""
+    """Keep a node's disk low, then full, each for `asked.seconds`; check rejections and recovery."""
     scenario = trades([*matched(MANAGER_A, 2), *matched(MANAGER_B, 2)] * 4, asked.seed)
     before, low, full, after = (scenario.blocks[n * 4 : n * 4 + 4] for n in range(4))
     with _disk(asked.folder / SP / "data") as disk:
@@ -68,13 +68,13 @@ async def full_disk(asked: Asked, account: Account) -> None:
 
 
 def _sees_room(stage: Stage) -> bool:
-    """Whether the node has looked since there is room: from then on it takes input."""
+    """Return whether the node has noticed the free space, after which it accepts input again."""
     pulse = read_pulse(stage.providers[SP].data)
     return pulse is not None and pulse.guard is not None and (pulse.guard.free_bytes or 0) >= ROOMY_BYTES // 2
 
 
 async def _heard(stage: Stage, blocks: Sequence[Block]) -> None:
-    """Return when all that is due about these trades has been told."""
+    """Wait until the final status of all these trades has been delivered."""
 
     def is_told() -> bool:
         stage.listen()
@@ -85,7 +85,7 @@ async def _heard(stage: Stage, blocks: Sequence[Block]) -> None:
 
 
 def _unrefused(stage: Stage, blocks: Sequence[Block]) -> list[str]:
-    """What the asset manager at the full disk has said and was not refused for want of room."""
+    """List the asset manager's messages that were not rejected for lack of disk space."""
     stage.listen()
     own = [one for one in _expected(blocks) if one.client == MANAGER_A.client]
     return [f"{one.reference} was not refused" for one in own if not _is_refused(stage, one)]
@@ -97,7 +97,7 @@ def _is_refused(stage: Stage, expected: Expected) -> bool:
 
 
 async def _send_refused_again(stage: Stage, blocks: Sequence[Block]) -> None:
-    """The asset manager does what the refusals say: it sends again what was refused, later."""
+    """Resend the asset manager's rejected messages, as the rejections advise."""
     own = [one for one in _expected(blocks) if one.client == MANAGER_A.client]
 
     def is_answered() -> bool:
@@ -123,13 +123,13 @@ def _expected(blocks: Sequence[Block]) -> list[Expected]:
 
 @dataclass(slots=True)
 class Disk:
-    """A file system in memory, whose size can be changed while it is used."""
+    """A tmpfs file system that can be resized while in use, to simulate a full disk."""
 
     folder: Path
     is_mounted: bool = False
 
     def mount(self) -> None:
-        """Raises ImpossibleError where this user may not mount."""
+        """Mount the file system at `folder`. Raises ImpossibleError if this user may not mount."""
         self.folder.mkdir(mode=0o700)
         options = f"size={ROOMY_BYTES},mode=0700"
         try:
@@ -145,16 +145,16 @@ class Disk:
         reraise=True,
     )
     def leave(self, free: int) -> None:
-        """Change the size, so that so many bytes are free.
+        """Resize the file system so that `free` bytes remain.
 
-        The kernel refuses less than is used: what is written between question and answer is asked for again.
+        The kernel refuses a size below current usage, so this retries if something was written in between.
         """
         found = os.statvfs(self.folder)
         used = (found.f_blocks - found.f_bfree) * found.f_frsize
         _run("mount", "-o", f"remount,size={used + free}", str(self.folder))
 
     def unmount(self) -> None:
-        """What is on it stays, in the folder itself."""
+        """Unmount the file system, keeping its contents in the plain folder."""
         kept = self.folder.with_name(f"{self.folder.name}.kept")
         shutil.copytree(self.folder, kept)
         _run("umount", str(self.folder))

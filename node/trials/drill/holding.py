@@ -1,4 +1,4 @@
-"""What must hold whatever happens, read from the stores of all nodes after it is over."""
+"""The invariants that every drill checks afterwards, by reading the stores of all nodes."""
 
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -12,13 +12,13 @@ from node.trials.demo.providers import Provider
 
 
 def rows(provider: Provider, query: str, *values: object) -> list[Any]:
-    """What a query finds in a node's store, beside the running node. Raises StoreError, sqlite3.Error."""
+    """Run a read-only query on a running node's store. Raises StoreError, sqlite3.Error."""
     with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
         return each(connection, query, *values)
 
 
 def archive_deviations(providers: Iterable[Provider]) -> Iterator[str]:
-    """Where nodes do not hold the same blocks in order, judged alike, as far as both have come by now."""
+    """Report gaps in the nodes' block archives, and differences among the blocks that they all have."""
     archives = [(provider, _archive(provider)) for provider in providers]
     for provider, archive in archives:
         if missing := sorted(set(range(1, len(archive) + 1)) - archive.keys()):
@@ -32,7 +32,7 @@ def archive_deviations(providers: Iterable[Provider]) -> Iterator[str]:
 
 
 def fault_deviations(providers: Iterable[Provider], expected: Mapping[int, str]) -> Iterator[str]:
-    """Where a node has judged blocks otherwise than expected; a block that came twice is always harmless."""
+    """Report blocks whose recorded fault differs from the expected; a repeated block is always allowed."""
     for provider in providers:
         found = faults(provider)
         for sequence in sorted(found.keys() | expected.keys()):
@@ -42,7 +42,7 @@ def fault_deviations(providers: Iterable[Provider], expected: Mapping[int, str])
 
 
 def counted_deviations(providers: Iterable[Provider]) -> Iterator[str]:
-    """Messages that count twice, and messages of an institution that overtook one another."""
+    """Report messages that were accepted twice, or that overtook an earlier one of the same client."""
     for provider in providers:
         for source, times in rows(
             provider,
@@ -60,7 +60,7 @@ def counted_deviations(providers: Iterable[Provider]) -> Iterator[str]:
 
 
 def entry_deviations(providers: Iterable[Provider], allowed: Callable[[str, str], int]) -> Iterator[str]:
-    """Messages with more entries than they were sent. allowed: how often, by sender and reference."""
+    """Report messages with more ledger entries than `allowed(sender, reference)` permits."""
     query = (
         "SELECT source, sp, sender, submission, COUNT(*) FROM said GROUP BY source, sp HAVING COUNT(*) > 1"
     )
@@ -72,7 +72,7 @@ def entry_deviations(providers: Iterable[Provider], allowed: Callable[[str, str]
 
 
 def apart_deviations(first: Provider, second: Provider) -> Iterator[str]:
-    """What two nodes that can read the same have not come to alike."""
+    """Report tables that differ between two nodes which can read the same trades."""
     for table, columns in (
         ("outcome", "id, position, outcome"),
         ("decided", "position, digest, finality"),
@@ -86,7 +86,7 @@ def apart_deviations(first: Provider, second: Provider) -> Iterator[str]:
 
 
 def alarm_deviations(providers: Iterable[Provider], own: tuple[str, ...] = ()) -> Iterator[str]:
-    """Alarms that no fault of the drill's own has raised. own: how the keys begin of those that it has."""
+    """Report unexpected open alarms. own: key prefixes of the alarms that the drill itself causes."""
     for provider in providers:
         for key, text in alarms(provider).items():
             if not key.startswith(own):
@@ -94,23 +94,23 @@ def alarm_deviations(providers: Iterable[Provider], own: tuple[str, ...] = ()) -
 
 
 def alarms(provider: Provider) -> dict[str, str]:
-    """What a person must look at, by what it is about."""
+    """Return the texts of a node's open alarms, by key."""
     return dict(rows(provider, "SELECT key, text FROM alarm WHERE cleared IS NULL ORDER BY key"))
 
 
 def faults(provider: Provider) -> dict[int, str]:
-    """The blocks that do not count, by sequence, with the reason."""
+    """Return the reason for each invalid block in a node's archive, by sequence."""
     return dict(rows(provider, "SELECT sequence, fault FROM archive WHERE fault IS NOT NULL"))
 
 
 def unattested(providers: Iterable[Provider]) -> int:
-    """How many positions are not attested by both sides yet, as nodes have it."""
+    """Count the ledger positions that both sides have not yet attested, summed over the nodes."""
     query = "SELECT COUNT(*) FROM decided WHERE finality = 'open'"
     return sum(rows(provider, query)[0][0] for provider in providers)
 
 
 def newest_number(provider: Provider, sp: str) -> int:
-    """The number of an SP's last block, as a node has it."""
+    """Return the number of the last valid block of `sp` in a node's archive."""
     query = "SELECT COALESCE(MAX(seq), 0) FROM archive WHERE sp = ? AND fault IS NULL"
     [(number,)] = rows(provider, query, sp)
     return int(number)
@@ -122,9 +122,9 @@ def _archive(provider: Provider) -> dict[int, tuple[object, ...]]:
 
 
 def _overtaken(provider: Provider) -> Iterator[str]:
-    """What a client handed over later must stand later on the ledger.
+    """Report messages whose order on the ledger differs from their client's sending order.
 
-    Of an arrival that a lost store had, no bytes are left, and nobody knows which came first.
+    Arrivals from a lost store have no bytes left and are skipped, since their order is unknown.
     """
     before: dict[str, int] = {}
     for client, raw, position in rows(

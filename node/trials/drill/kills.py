@@ -1,4 +1,4 @@
-"""kill -9 of servers, daemons and their children, one, two or all at once, again and again under load."""
+"""Drill: repeated kill -9 of servers, daemons and their children at up to three providers, under load."""
 
 import asyncio
 from functools import partial
@@ -13,7 +13,7 @@ from node.trials.drill.report import Account, Asked
 from node.trials.drill.stage import Stage
 
 BLOCKS_PER_SECOND: Final = 3
-RUSH: Final = 24  # blocks at once: judges are asked only where much comes together
+RUSH: Final = 24  # blocks at once: match workers are used only under bursts
 SERVER, DAEMON, BOTH = (
     (ProviderProcess.LEDGER,),
     (ProviderProcess.DAEMON,),
@@ -30,14 +30,14 @@ KINDS: Final = (
     (3, DAEMON),
     (1, BOTH),
 )
-"""How many providers are hit, and what of each is killed."""
+"""The sequence of kills: how many providers are hit, and which of their processes."""
 JUDGE, READER = ProviderProcess.JUDGE, ProviderProcess.READER
 KINDS_BESIDE: Final = ((1, (JUDGE,)), (3, (JUDGE, READER)), (2, (JUDGE,)), (1, (READER,)))
-"""The same where nodes have such processes: these and the others take turns."""
+"""Kills of worker processes, which alternate with `KINDS` if nodes run several processes."""
 
 
 async def kills(asked: Asked, account: Account) -> None:
-    """asked.count kills within asked.seconds."""
+    """Kill processes `asked.count` times within `asked.seconds` of trading; check the invariants."""
     scenario = programme(round(BLOCKS_PER_SECOND * asked.seconds), asked.seed)
     async with Stage(asked, account, scenario) as stage:
         engines = _firms_engines(stage)
@@ -70,7 +70,7 @@ async def _kill_again_and_again(stage: Stage, asked: Asked) -> None:
 
 
 async def kill_some(stage: Stage, number: int, count: int, random: Random) -> None:
-    """Kill what is due in a row of kills, and start it again. number: from 0, of so many."""
+    """Perform kill `number` (from 0) of the `count` planned, and restart any killed daemon."""
     many, parts = _kind(number, stage.processes)
     sps = random.sample(["sp1", "sp3"] if parts == (ProviderProcess.FIX,) else sorted(stage.providers), many)
     if parts[0] in (JUDGE, READER):  # a daemon that was killed a moment ago has none yet
@@ -84,7 +84,7 @@ async def kill_some(stage: Stage, number: int, count: int, random: Random) -> No
 
 
 def _kind(number: int, processes: int) -> tuple[int, tuple[ProviderProcess, ...]]:
-    """What is due in a row of kills. processes: of each node."""
+    """Return the number of providers and the processes that kill `number` hits. processes: per node."""
     if processes == 1:
         return KINDS[number % len(KINDS)]
     turn, is_beside = divmod(number, 2)

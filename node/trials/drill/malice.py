@@ -1,4 +1,4 @@
-"""What a malicious member can put on the ledger: bytes that no honest node publishes."""
+"""Drill: a malicious member publishes blocks that no honest node would, and is voted out."""
 
 import asyncio
 import hashlib
@@ -40,20 +40,20 @@ HARMLESS: Final = {"repeated", "out of order", BlockFault.MALFORMED}  # no membe
 
 @dataclass(frozen=True, slots=True)
 class Published:
-    """Bytes that were put on the ledger. fault: why they must not count."""
+    """Bytes that the malicious member put on the ledger. fault: why nodes must treat them as invalid."""
 
     sequence: int
     raw: bytes
     fault: str
 
     def is_told_by(self, alarm: str) -> bool:
-        """Whether an alarm is about them."""
+        """Return whether the alarm with this key concerns this block."""
         named = "two blocks/" if self.fault == CONFLICTING else f"block/{self.sequence}"
         return alarm.startswith(named)
 
 
 async def malice(asked: Asked, account: Account) -> None:
-    """A day is traded within asked.seconds; meanwhile a member publishes what it must not, and is removed."""
+    """Trade for `asked.seconds` while a member publishes invalid blocks and is removed."""
     scenario = programme(BLOCKS, asked.seed)
     late = [block for block in scenario.blocks if block.client == MANAGER_A.client][-3:]
     early = [block for block in scenario.blocks if block not in late]
@@ -77,7 +77,7 @@ async def malice(asked: Asked, account: Account) -> None:
 
 
 class _Malicious:
-    """The member's operator, who holds its keys. done: what was published."""
+    """The malicious member's operator, who holds its keys. done: the blocks published so far."""
 
     def __init__(self, stage: Stage) -> None:
         self._stage = stage
@@ -87,7 +87,7 @@ class _Malicious:
         self.done: list[Published] = []
 
     async def publish_all(self) -> None:
-        """One of each kind."""
+        """Publish one invalid block of each kind."""
         newest, another = newest_number(self._provider, MEMBER), hashlib.sha256(b"another network").digest()
         theirs = self._archived(VICTIM)
         altered = theirs[:-1] + bytes([theirs[-1] ^ 1])
@@ -110,7 +110,7 @@ class _Malicious:
         self.done.append(Published(sequence, raw, fault))
 
     def block(self, *, sp: str = MEMBER, seq: int | None = None, network: bytes | None = None) -> bytes:
-        """A block signed with the member's own key, whosever it says it is."""
+        """Build a block signed with the member's own key, whichever provider it claims to be from."""
         entry = encode_entry(RetireEntry(hashlib.sha256(str(len(self.done)).encode()).digest()))
         block = Block(
             version=BLOCK_VERSION,
@@ -129,7 +129,7 @@ class _Malicious:
 
 
 async def _answered(stage: Stage, but: Sequence[Trades] = ()) -> None:
-    """Return when all that is due has been heard, but for some blocks that are still to come."""
+    """Wait until all expected answers have arrived, except those of the blocks in `but`."""
     later = len({(e.client, e.reference) for block in but for e in block.expected})
 
     def is_answered() -> bool:
@@ -141,7 +141,7 @@ async def _answered(stage: Stage, but: Sequence[Trades] = ()) -> None:
 
 
 def _of_the_removed(stage: Stage) -> dict[int, str]:
-    """What the removed member's own daemon had under way; it counts no more."""
+    """Return the blocks of the removed member, which no longer count, by sequence."""
     found = faults(stage.providers[VICTIM])
     return {sequence: fault for sequence, fault in found.items() if fault == BlockFault.MEMBER}
 
@@ -156,7 +156,7 @@ async def _remove(stage: Stage) -> None:
 
 
 def _lost_evidence(stage: Stage, done: list[Published]) -> Iterator[str]:
-    """What was published, and does not stand in a node's archive as it was."""
+    """Report published blocks that a node has not archived unchanged."""
     for provider in stage.providers.values():
         for one in done:
             found = rows(provider, "SELECT block FROM archive WHERE sequence = ?", one.sequence)
@@ -165,7 +165,7 @@ def _lost_evidence(stage: Stage, done: list[Published]) -> Iterator[str]:
 
 
 def _silent(stage: Stage, done: list[Published]) -> Iterator[str]:
-    """What a node has no alarm about, or has told no operator of; and alarms about nothing."""
+    """Report alarms that are missing, not shown to the operator, or unfounded."""
     removed = {f"block/{sequence}" for sequence in _of_the_removed(stage)}
     for provider in stage.providers.values():
         raised = alarms(provider)

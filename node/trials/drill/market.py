@@ -1,4 +1,4 @@
-"""The stage with clients on every link and in every format, which send again what a lost store had taken."""
+"""A drill network with clients of every link and format, which resend what a lost store had accepted."""
 
 import json
 import re
@@ -30,11 +30,11 @@ _OF_SENDING: Final = re.compile(rb"\x01(?:(?:9|10|34|52|60|97|122)=[^\x01]*\x01)
 _AFFIRMED: Final = re.compile(rb":20C::SEME//(E[^\r\n]+)")
 _MAY_REPEAT: Final = re.compile(rb"\x01(?:97=Y|35=[3j]|87=1|940=2)\x01")
 ACTS_TOO: Final = tuple(replace(firm, sp="sp2", client="") for firm in (MANAGER_B, MANAGER_C, MANAGER_F))
-"""All institutions of sp3 have a second provider, which can grant it their past days."""
+"""The institutions of sp3 at their second provider, which can grant sp3 the keys of past days."""
 
 
 class _ById(MqttClient):
-    """A firm that knows an answer by its id when it comes once more, as after the loss of a store."""
+    """A firm that drops duplicate answers by id, such as those after the loss of a store."""
 
     def heard(self) -> list[Native]:
         """All messages that came, each once, in order."""
@@ -45,9 +45,9 @@ class _ById(MqttClient):
 
 
 class _ByContent(DemoFixClient):
-    """A firm that looks whether it has a message that is marked as repeated (97=Y).
+    """A firm that drops a possibly repeated message (97=Y) if it already has the same content.
 
-    Its engine sends again what a lost node may not have had: what is rejected then was so before.
+    Its engine resends what a lost node may have missed, so a rejection may also come a second time.
     """
 
     def heard(self) -> list[Native]:
@@ -63,7 +63,7 @@ class _ByContent(DemoFixClient):
 
 
 class _Affirming(DemoFolderClient):
-    """A firm that keeps what it has affirmed, and sends it again where that has no answer."""
+    """A firm that remembers its affirmations, and resends those that get no answer."""
 
     def __init__(self, firm: Firm, provider: Provider) -> None:
         super().__init__(firm, provider, affirmations)
@@ -82,9 +82,9 @@ class _Affirming(DemoFolderClient):
 
 
 class DrillMarket(Stage):
-    """The stage, with firms that send again what nobody has answered.
+    """A drill network whose firms resend unanswered messages after the loss of a store.
 
-    repeated: clients and references.
+    repeated: the client and reference of each resent message.
     """
 
     fix_client = _ByContent
@@ -97,16 +97,16 @@ class DrillMarket(Stage):
         self._before_loss = 0
 
     def expect(self, block: Block) -> None:
-        """Be ready for one more block."""
+        """Add the expected answers of one more block, and remember it for resending."""
         super().expect(block)
         self.blocks.append(block)
 
     def lose(self) -> None:
-        """A store is lost now, and with it what its node had taken and not yet published."""
+        """Record that a store was just lost, with the messages it had accepted but not yet published."""
         self._before_loss = len(self.blocks)
 
     async def send_again(self) -> None:
-        """Of each trade of which a message may be lost, a firm sends all once more."""
+        """Have each firm resend its messages of every trade that lacks an answer since the loss."""
         self.listen()
         for block in self.blocks[: self._before_loss]:
             clients = {one.client for one in block.expected if self._has_no_answer(one)}
@@ -132,7 +132,7 @@ class DrillMarket(Stage):
         return super()._client(firm)
 
     def _delivery_deviations(self) -> Iterator[str]:
-        """None: what a lost store had told stands in no other, and its successor tells it in other bytes."""
+        """Report nothing: a lost store's deliveries are gone, and are resent in other bytes."""
         return iter(())
 
     def _has_no_answer(self, expected: Expected) -> bool:
@@ -141,7 +141,7 @@ class DrillMarket(Stage):
         )
 
     def times_sent(self, lei: str, reference: str) -> int:
-        """How often an institution has sent a message."""
+        """Return how many times an institution has sent the message with this reference."""
         client = next(firm.client for firm in (*FIRMS, *EVERY_GUEST) if firm.lei == lei)
         key = (client, reference)
         expected = self.verdict.expected.get(key)
@@ -149,7 +149,7 @@ class DrillMarket(Stage):
         return 1 + more + (key in self.repeated)
 
     async def deviations_now(self) -> AsyncIterator[str]:
-        """All that is not as it would be without any trouble, as answers, stores and commands show it."""
+        """Describe everything in answers, stores and command output that differs from a fault-free run."""
         await self.level()
         providers = tuple(self.providers.values())
         self.listen()

@@ -1,4 +1,4 @@
-"""SIGSTOP: the server that leads the ledger, then a daemon, stand still under load and go on."""
+"""Drill: the ledger's leading server, then a daemon, are paused with SIGSTOP under load and resumed."""
 
 import asyncio
 import signal
@@ -19,7 +19,7 @@ BREATH_SECONDS: Final = 2.0
 
 
 async def pauses(asked: Asked, account: Account) -> None:
-    """Each stands still for asked.seconds."""
+    """Pause the leading nats-server, then a daemon, for `asked.seconds` each; check the invariants."""
     async with Stage(asked, account, programme(BLOCKS, asked.seed)) as stage:
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_over(2 * asked.seconds + 2 * BREATH_SECONDS), name="load")
@@ -37,7 +37,7 @@ async def pauses(asked: Asked, account: Account) -> None:
 
 
 async def _leader(stage: Stage, *, but: str = "") -> str:
-    """Which SP's server leads, asked of one that runs."""
+    """Return the provider whose server leads the ledger, asking a running server."""
     asks = next(provider for sp, provider in stage.providers.items() if sp != but)
     async with engine_of(asks) as client:
         for _ in range(30):
@@ -55,7 +55,7 @@ async def _another_leads(stage: Stage, leads: str) -> None:
 
 @asynccontextmanager
 async def _stopped(stage: Stage, sp: str, part: ProviderProcess, seconds: float) -> AsyncIterator[None]:
-    """A process stands still for so many seconds, or for as long as the block takes."""
+    """Pause a process for `seconds`, or until the context ends if that is later."""
     provider = stage.providers[sp]
     stage.account.tell(f"SIGSTOP: the {part} of {sp}")
     provider.signal(part, signal.SIGSTOP)

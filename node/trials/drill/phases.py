@@ -1,4 +1,4 @@
-"""How long clients have waited, phase by phase of a drill: read from the nodes' stores when it is over.
+"""Client latencies by phase of a drill, read from the nodes' stores afterwards.
 
 phases = Phases(account)
 phases.begin("before the vote") ... phases.begin("afterwards")
@@ -19,30 +19,30 @@ MICROSECONDS = 1_000_000
 
 @dataclass(slots=True)
 class Phases:
-    """The phases of a drill, each with the moment at which it began, in seconds since 1970."""
+    """The named phases of a drill, each with its start in Unix time."""
 
     account: Account
     began: list[tuple[str, float]] = field(default_factory=list)
 
     def begin(self, name: str) -> None:
-        """The next phase begins now, and the one before is over."""
+        """Start the next phase now, and log its name."""
         self.began.append((name, time.time()))
         self.account.tell(f"-- {name}")
 
     def of(self, moment: float) -> str:
-        """The phase of a moment; the first one for what was before all."""
+        """Return the name of the phase at `moment`; the first phase for any earlier moment."""
         return next((name for name, since in reversed(self.began) if since <= moment), self.began[0][0])
 
 
 class Wait(NamedTuple):
-    """What a client waited for. began: when its node took the message, in seconds since 1970."""
+    """A client's wait for an answer, in seconds. began: when its node got the message, in Unix time."""
 
     began: float
     seconds: float
 
 
 def first_answers(provider: Provider) -> list[Wait]:
-    """For each message that this node has taken: until its client had been handed the first answer to it."""
+    """Return, for each message that a node received, the wait until its first answer was delivered."""
     query = (
         "SELECT raw.received, MIN(delivery.delivered) - raw.received FROM raw"
         " JOIN submission ON submission.raw = raw.id JOIN delivery USING (source, client)"
@@ -52,7 +52,7 @@ def first_answers(provider: Provider) -> list[Wait]:
 
 
 def waiting_longer_than(seconds: float, provider: Provider) -> bool:
-    """Whether a client waits now, for so long, for a first answer or for anything else that is due to it."""
+    """Return whether a client has been waiting over `seconds` for a first answer or any delivery."""
     query = (
         "SELECT EXISTS (SELECT 1 FROM delivery WHERE delivered IS NULL AND queued < ?1)"
         " OR EXISTS (SELECT 1 FROM raw JOIN submission ON submission.raw = raw.id WHERE raw.received < ?1"
@@ -64,7 +64,7 @@ def waiting_longer_than(seconds: float, provider: Provider) -> bool:
 
 
 def results_between(one: Provider, other: Provider) -> list[Wait]:
-    """For each message on a trade of both nodes that has had a result: until both clients had been told."""
+    """Return, for each message with a result at both nodes, the wait until both had delivered it."""
     found = []
     for provider in (one, other):
         query = (
@@ -80,7 +80,7 @@ def results_between(one: Provider, other: Provider) -> list[Wait]:
 
 
 def _told(provider: Provider) -> dict[int, int]:
-    """When the clients of a node had been handed all results of a position, in microseconds since 1970."""
+    """Return when a node had delivered all results of each position, in Unix microseconds."""
     query = (
         "SELECT outcome.position, MAX(delivery.delivered) FROM outcome JOIN delivery"
         " ON delivery.outcome = outcome.id WHERE outcome.kind = 'result' GROUP BY outcome.position"
@@ -90,7 +90,7 @@ def _told(provider: Provider) -> dict[int, int]:
 
 
 def told_by_phase(phases: Phases, whose: str, waits: Iterable[Wait]) -> None:
-    """Tell of each phase how many were answered, and the longest wait."""
+    """Log the count, median and maximum of the waits in each phase."""
     found: dict[str, list[float]] = {name: [] for name, _ in phases.began}
     for wait in waits:
         found[phases.of(wait.began)].append(wait.seconds)
@@ -99,7 +99,7 @@ def told_by_phase(phases: Phases, whose: str, waits: Iterable[Wait]) -> None:
 
 
 def summary(seconds: Iterable[float]) -> str:
-    """How many, the median and the longest, for people."""
+    """Format the count, median and maximum of waits in seconds."""
     ordered = sorted(seconds)
     if not ordered:
         return "none"
@@ -107,7 +107,7 @@ def summary(seconds: Iterable[float]) -> str:
 
 
 def longer_than(seconds_max: float, whose: str, waits: Iterable[Wait], phases: Phases) -> Iterator[str]:
-    """Who has waited too long, and when."""
+    """Describe each wait longer than `seconds_max`, with its phase."""
     for wait in waits:
         if wait.seconds > seconds_max:
             yield f"{whose}: {wait.seconds:.2f} s, {phases.of(wait.began)}"

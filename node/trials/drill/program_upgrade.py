@@ -1,6 +1,6 @@
-"""A network goes over from another release to this one, node by node under load; then one node goes back.
+"""Drill: a network upgrades from another release node by node under load; then one node rolls back.
 
-All as docs/operators/upgrading.md has it.
+The steps are those of docs/operators/upgrading.md.
 """
 
 import asyncio
@@ -28,7 +28,7 @@ from node.trials.drill.trades import matched, mixed, trades
 ROUNDS: Final = 30
 BLOCKS_PER_SECOND: Final = 1
 BACK: Final = "sp3"
-"""Which node goes back: one of its clients is on FIX, which goes on with its numbers."""
+"""The node that rolls back; one of its clients uses FIX, whose sequence numbers must continue."""
 _AGREED: Final = """
     SELECT trade, MIN(position) FROM outcome WHERE kind = 'result' AND status = 'MAGR' GROUP BY trade
 """
@@ -36,7 +36,7 @@ STORE_FILES: Final = "yakujo.db*"
 
 
 async def program_upgrade(asked: Asked, account: Account) -> None:
-    """Trading without a pause: asked.seconds, in parts, beside what stopping and starting take."""
+    """Upgrade each node from `asked.program` and roll one back, trading `asked.seconds` between steps."""
     assert asked.program is not None
     old, new = program_in(asked.program), this_program()
     told = mixed(ROUNDS) + matched(MANAGER_G, 3 * ROUNDS)
@@ -137,7 +137,7 @@ def _copy(stage: Stage, provider: Provider) -> Path:
 
 
 def _changing(provider: Provider) -> float:
-    """How long the last change of the store took, as the node's log says."""
+    """Return the seconds that the last store migration took, according to the node's log."""
     seconds = 0.0
     for line in provider.log.read_text(encoding="utf-8", errors="replace").splitlines():
         if line.startswith("{") and "the store is changed" in line:
@@ -146,7 +146,7 @@ def _changing(provider: Provider) -> float:
 
 
 def _tell_waits(stage: Stage, phases: Phases, away: Mapping[str, str]) -> None:
-    """How long the clients of the other nodes have waited while one was away. away: that one, by phase."""
+    """Log how long the other nodes' clients waited while one was down. away: that node, by phase."""
     first = {provider.sp: first_answers(provider) for provider in stage.providers.values()}
     results = {
         (one.sp, other.sp): results_between(one, other)

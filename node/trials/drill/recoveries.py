@@ -1,6 +1,7 @@
-"""One recovery after the other, while clients on every link and in every format trade.
+"""Drill: one disaster recovery after another, while clients of every link and format trade.
 
-A round is one trouble at a random moment, mended by the commands of the manual, and then all that must hold.
+A round is one incident at a random moment, its repair with the manual's commands, and a check of all
+invariants.
 """
 
 import asyncio
@@ -17,11 +18,11 @@ from node.trials.drill.troubles import TROUBLES, TroubledMarket
 BEFORE_SECONDS: Final = (2.0, 6.0)  # of trading, before the trouble
 AFTER_SECONDS: Final = 3.0
 QUIET_SECONDS: Final = 15.0
-"""For so long nothing happens before a firm sends again what has no answer."""
+"""The idle time after which a firm resends its unanswered messages."""
 
 
 async def recoveries(asked: Asked, account: Account) -> None:
-    """Rounds begin for asked.seconds, asked.count at most. Each kind of trouble comes once, then again."""
+    """Run up to `asked.count` recoveries within `asked.seconds`, each kind once before any repeats."""
     random = Random(asked.seed)  # noqa: S311 - for play, and the same each time
     known: set[str] = set()
     clean, rounds = 0, 0

@@ -1,4 +1,4 @@
-"""What a drill is asked to do, and its account: what happened, and whether what must hold did hold."""
+"""A drill's parameters, its running log, and its report of events and invariants."""
 
 import time
 from collections.abc import Callable, Iterable
@@ -12,20 +12,20 @@ DEVIATIONS_MAX = 50
 
 
 class DrillReportPart(BaseModel):
-    """Base of what a report is made of."""
+    """Base class of the immutable models in a drill's report."""
 
     model_config = ConfigDict(frozen=True)
 
 
 class DrillEvent(DrillReportPart):
-    """Something that happened, so many seconds after the drill began."""
+    """One line of a drill's log, with the seconds since the drill began."""
 
     seconds: float
     text: str
 
 
 class Promise(DrillReportPart):
-    """What must hold. deviations: how it did not, one sentence each. is_timed: of how long it took."""
+    """An invariant that a drill checked. deviations: its violations. is_timed: it is a time limit."""
 
     text: str
     held: bool
@@ -34,7 +34,7 @@ class Promise(DrillReportPart):
 
 
 class DrillReport(DrillReportPart):
-    """A drill that was played. skipped: why this machine does not allow it. folder: where its files are."""
+    """The report of a drill run. skipped: why this machine cannot run it. folder: its files."""
 
     drill: str
     seed: int
@@ -47,16 +47,15 @@ class DrillReport(DrillReportPart):
 
 
 class ImpossibleError(Exception):
-    """This machine does not allow the drill; the message says what is missing."""
+    """This machine cannot run the drill; the message says what is missing."""
 
 
 @dataclass(frozen=True, slots=True)
 class Asked:
-    """How a drill is to be played.
+    """The parameters of a drill run, with the drill's defaults filled in.
 
-    folder: for all files. seconds: how long the fault lasts. count: how many times it happens, or of how many
-    entries it is about; what it counts is the drill's to say. program: the folder of another release, if any.
-    processes: how many work for each node, as its settings have it.
+    folder: for all files. seconds: how long the fault lasts. count: its repetitions or size, in the drill's
+    own unit. program: the folder of another release, if any. processes: per node.
     """
 
     folder: Path
@@ -69,7 +68,7 @@ class Asked:
 
 @dataclass(slots=True)
 class Account:
-    """Kept while a drill is played. watcher: told of each line at once."""
+    """The events and checked invariants of a running drill. watcher: called with each new line."""
 
     watcher: Callable[[str], None] = lambda _: None
     events: list[DrillEvent] = field(default_factory=list)
@@ -78,16 +77,16 @@ class Account:
 
     @property
     def seconds(self) -> float:
-        """Since the drill began."""
+        """The seconds since the drill began."""
         return round(time.monotonic() - self.began, 1)
 
     def tell(self, text: str) -> None:
-        """Note what happens."""
+        """Record an event and pass it to the watcher."""
         self.events.append(DrillEvent(seconds=self.seconds, text=text))
         self.watcher(f"{self.seconds:6.1f} s  {text}")
 
     def must(self, text: str, deviations: Iterable[str], *, is_timed: bool = False) -> None:
-        """Note whether a promise holds: it does where there are no deviations."""
+        """Record the check of an invariant, which holds if there are no deviations."""
         found = tuple(islice(deviations, DEVIATIONS_MAX))
         self.promises.append(Promise(text=text, held=not found, deviations=found, is_timed=is_timed))
         self.watcher(f"{self.seconds:6.1f} s  {'holds' if not found else 'DOES NOT HOLD'}: {text}")
@@ -96,5 +95,5 @@ class Account:
 
     @property
     def held(self) -> bool:
-        """Whether all that had to hold did; a drill that has tried nothing has shown nothing."""
+        """Whether every checked invariant held; False if the drill checked none."""
         return bool(self.promises) and all(promise.held for promise in self.promises)

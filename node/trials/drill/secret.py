@@ -1,4 +1,4 @@
-"""One provider serves neither side: none of the trade's data may appear in its files."""
+"""Drill: a provider that serves neither side must have none of a trade's data in its files."""
 
 import asyncio
 from collections.abc import Iterator
@@ -23,7 +23,7 @@ SHOWN_FILE: Final = "shown.json"
 
 
 async def secret(asked: Asked, account: Account) -> None:
-    """The broker trades with one asset manager alone; neither uses the third provider."""
+    """Trade between two providers, and search the third one's files and output for the trades' data."""
     told: list[Told] = [
         *matched(MANAGER_A, 8),
         *(mismatched(MANAGER_A, what) for what in ("price", "commission")),
@@ -55,9 +55,9 @@ async def secret(asked: Asked, account: Account) -> None:
 
 
 def _names() -> Iterator[str]:
-    """What the scenario's words lack: who the two firms are, and what they trade.
+    """Yield further search words: the two firms' names and BICs, and the securities.
 
-    Their LEIs are no secret: who has delegated to whom stands in the network file, which every member has.
+    LEIs are not secret: the network file, which every member has, shows who delegated to whom.
     """
     for firm in (BROKER, MANAGER_A):
         yield from (firm.name, firm.bic)
@@ -66,7 +66,7 @@ def _names() -> Iterator[str]:
 
 
 def _save_what_is_shown(provider: Provider) -> None:
-    """Put beside the provider's files what `yakujo status` and `yakujo trades` show there."""
+    """Save the output of `yakujo status` and `yakujo trades` in the provider's folder, to be searched."""
     with reading(load_settings(provider.folder / NODE_FILE)) as view:
         shown = [status_of(view), *list_trades(view)]
     text = "\n".join(one.model_dump_json() for one in shown)

@@ -1,7 +1,7 @@
-"""The demo's stage for drills: a pace, daemons that are started again as systemd would, and what must hold.
+"""The demo network extended for drills: paced trading, restarts as by systemd, and invariant checks.
 
 async with Stage(asked, account, scenario) as stage:
-    await stage.play_over(20)          beside it: stage.providers["sp1"].kill(...), stage.until(...)
+    await stage.play_over(20)          meanwhile: stage.providers["sp1"].kill(...)
     await stage.settle()
     await stage.hold()
 """
@@ -47,10 +47,10 @@ RESTART_SECONDS: Final = 1.0
 
 
 class Stage(Demo):
-    """Three providers and four firms under a drill, for use with `async with`.
+    """Three running providers and four firms under a drill, for use with `async with`.
 
-    prepared: makes the providers in a folder; a drill may change them before they start. guests: firms that
-    trade beside the usual ones. processes: how many work for each node.
+    prepared: creates the providers in a folder; a drill may alter them before they start. guests: extra
+    firms. processes: per node.
     """
 
     def __init__(
@@ -69,7 +69,7 @@ class Stage(Demo):
         self._refusing: set[str] = set()
 
     async def __aenter__(self) -> Self:
-        """Bring everything up, and keep it up."""
+        """Start everything, and keep restarting daemons as systemd would."""
         self.account.tell("three providers with a nats-server each, and four firms, are being started")
         await super().__aenter__()
         self._keeper = asyncio.create_task(self._keep(), name="as systemd does")
@@ -86,10 +86,10 @@ class Stage(Demo):
     async def play_over(
         self, seconds: float, blocks: Sequence[Block] | None = None, *, at_once: int = 1
     ) -> None:
-        """Have the firms trade these blocks, all of the scenario if not given, spread over so many seconds.
+        """Send the blocks, by default the whole scenario, evenly spread over `seconds`.
 
-        Of each block the investor speaks first: nobody affirms a trade before it has said how it is split.
-        at_once: how many blocks begin together.
+        The investor sends first, since it must allocate before it affirms. at_once: blocks that start
+        together.
         """
         chosen = self.scenario.blocks if blocks is None else blocks
         loop = asyncio.get_running_loop()
@@ -101,9 +101,9 @@ class Stage(Demo):
                 group.create_task(self.trade(block), name=f"block {block.number}")
 
     async def play_until(self, enough: asyncio.Event, blocks_per_second: float) -> None:
-        """Have the firms trade at a pace until it is enough: what has not begun by then is due to nobody.
+        """Send blocks at a steady rate until `enough` is set, and drop the rest from the scenario.
 
-        Raises DemoError where the scenario is over before.
+        Raises DemoError if the scenario runs out first.
         """
         loop = asyncio.get_running_loop()
         began = loop.time()
@@ -122,9 +122,9 @@ class Stage(Demo):
     async def until_true(
         self, condition: Callable[[], object], what: str, seconds: float = PATIENCE_SECONDS
     ) -> None:
-        """Return when something holds. Raises DemoError, which names it, where it does not in time.
+        """Wait until `condition` holds. Raises DemoError, naming `what`, after `seconds`.
 
-        A store that cannot be read just now is one in which it does not hold yet.
+        A store that is unreadable at the moment counts as the condition not holding yet.
         """
         loop = asyncio.get_running_loop()
         deadline = loop.time() + seconds
@@ -138,13 +138,13 @@ class Stage(Demo):
             await asyncio.sleep(LOOK_SECONDS)
 
     async def level(self, providers: Iterable[Provider] | None = None) -> None:
-        """Return when these nodes, all if not given, have applied the same."""
+        """Wait until these nodes, by default all, have applied the ledger up to the same head."""
         chosen = tuple(providers or self.providers.values())
         what = f"{', '.join(provider.sp for provider in chosen)} have applied the same"
         await self.until_true(lambda: len({head_of(provider) for provider in chosen}) == 1, what)
 
     async def answered(self, blocks: Sequence[Block]) -> None:
-        """Return when the firms have heard all that is due of these: no node alone has a part of them."""
+        """Wait until all expected answers of these blocks have arrived, so no node alone holds any part."""
         due = {(expected.client, expected.reference) for block in blocks for expected in block.expected}
 
         def is_heard() -> bool:
@@ -154,13 +154,13 @@ class Stage(Demo):
         await self.until_true(is_heard, f"all that is due of {len(blocks)} trades is heard")
 
     async def attested(self, *sps: str, seconds: float = PATIENCE_SECONDS) -> None:
-        """Return when these nodes know both sides' word on all that they could read, and all are level."""
+        """Wait until these nodes have both sides' attestations of all they can read, and all are in sync."""
         chosen = [self.providers[sp] for sp in sps]
         await self.until_true(lambda: not unattested(chosen), f"{', '.join(sps)} have attested all", seconds)
         await self.level()
 
     async def kill(self, sp: str, *parts: ProviderProcess) -> None:
-        """kill -9 parts of a provider, as far as they run just now."""
+        """Send SIGKILL to those of a provider's given processes that are running."""
         self.listen()  # firms have heard what was told before, whatever is told again afterwards
         for part in parts:
             with suppress(DemoError):
@@ -179,13 +179,13 @@ class Stage(Demo):
         self.account.tell(f"{sp} is started again")
 
     async def end(self, sp: str) -> None:
-        """End a provider's daemon, and with it its server, as systemd does."""
+        """Stop a provider's daemon and its nats-server, as systemd would."""
         self.listen()
         await self.providers[sp].end()
         self.account.tell(f"{sp} is ended")
 
     async def refused(self, sp: str) -> str:
-        """Start a daemon that must not run as it is; why it ends. Raises DemoError where it does run."""
+        """Start a daemon that must refuse to run, and return its reason. Raises DemoError if it runs."""
         provider, loop = self.providers[sp], asyncio.get_running_loop()
         self._refusing.add(sp)
         deadline = loop.time() + PATIENCE_SECONDS
@@ -203,7 +203,7 @@ class Stage(Demo):
         return reason
 
     async def command(self, name: str, sp: str, *arguments: str) -> int:
-        """Run a command of `yakujo` on a provider's folder, and tell what it prints; its exit code."""
+        """Run a `yakujo` command on a provider's folder, log its output, and return its exit code."""
         code, out, err = await self.typed(sp, *name.split(), str(self.providers[sp].folder), *arguments)
         self.account.tell(f"yakujo {name}, at {sp}:")
         for line in out.splitlines():
@@ -214,7 +214,7 @@ class Stage(Demo):
         return code
 
     async def typed(self, sp: str, *arguments: str) -> tuple[int, str, str]:
-        """Run `yakujo` with these arguments, as a provider has it; exit code, output and errors."""
+        """Run a provider's `yakujo` with these arguments; return exit code, stdout and stderr."""
         program = self.providers[sp].program
         process = await asyncio.create_subprocess_exec(
             *(*program.command, *arguments),
@@ -230,22 +230,22 @@ class Stage(Demo):
         return code, out.decode(), err.decode()
 
     async def told(self, sp: str, *command: str) -> Any:
-        """What a command of `yakujo` says about a provider's node, as data."""
+        """Run a `yakujo` command with `--json` on a provider's folder, and return the parsed output."""
         code, out, errors = await self.typed(sp, *command, "--json", str(self.providers[sp].folder))
         if code not in (0, FOUND):
             raise DemoError(f"yakujo {command[0]} at {sp} ends with code {code}: {errors}")
         return json.loads(out)
 
     async def audited(self) -> AsyncIterator[str]:
-        """What `yakujo audit` finds at the nodes."""
+        """Run `yakujo audit` at every node and yield its findings."""
         for sp in self.providers:
             for finding in (await self.told(sp, "audit"))["findings"]:
                 yield f"{sp}: {finding['text']}"
 
     async def hold(self, passed_over: Mapping[int, str] | None = None) -> None:
-        """What must hold in every drill, once the stage has settled.
+        """Check the invariants common to all drills, once the network is idle.
 
-        passed_over: blocks that do not count, and why, by sequence; none if not given.
+        passed_over: the expected invalid blocks with their faults, by sequence; none by default.
         """
         await self.level()
         providers = tuple(self.providers.values())
@@ -267,12 +267,12 @@ class Stage(Demo):
         )
 
     def hold_quiet(self, *own: str) -> None:
-        """No node has found anything that a person must look at. own: alarms that the drill itself causes."""
+        """Check that no node has an open alarm. own: key prefixes of alarms that the drill causes."""
         found = alarm_deviations(self.providers.values(), own)
         self.account.must("no node has raised an alarm", found)
 
     def allow_repetitions(self, repeated: Iterable[tuple[str, str]]) -> None:
-        """What is repeated is answered once more: as received, or as cancelled where that stands already.
+        """Allow one extra answer for each resent message: a receipt, or "cancelled" if it already is.
 
         repeated: clients and references.
         """
@@ -284,7 +284,7 @@ class Stage(Demo):
                 self.verdict.expected[key] = replace(expected, received=received, again=again)
 
     def answer_deviations(self) -> Iterator[str]:
-        """Answers that are missing, wrong or told twice."""
+        """Describe the answers that are missing, wrong or delivered twice."""
         self.listen()
         for key, texts in self.verdict.deviations().items():
             yield from (f"{' '.join(key)}: {text}" for text in texts)
@@ -292,13 +292,13 @@ class Stage(Demo):
         yield from self._delivery_deviations()
 
     def heads(self) -> str:
-        """How far all nodes are, for people."""
+        """Format the nodes' distinct ledger heads for the log."""
         found = {head_of(provider) for provider in self.providers.values()}
         told = sorted(f"{head.sequence} blocks, {head.size} entries, root {head.root}" for head in found)
         return "; ".join(told)
 
     def _check(self) -> None:
-        """A daemon that ends to be started again, as systemd does, is no reason to stop."""
+        """Raise if a daemon or client has stopped, unless the daemon exited in order to be restarted."""
         for sp, provider in self.providers.items():
             if provider.code != TRY_AGAIN and sp not in self._refusing:
                 provider.check()
@@ -316,7 +316,7 @@ class Stage(Demo):
 def _with_processes(
     prepared: Callable[[Path], tuple[Provider, ...]], count: int, folder: Path
 ) -> tuple[Provider, ...]:
-    """Providers whose nodes have so many processes; one that a drill has altered keeps to its own."""
+    """Create providers with `count` processes per node, except one that the drill has altered."""
     providers = prepared(folder)
     for provider in (one for one in providers if count > 1 and not one.environment):
         file = provider.folder / NODE_FILE
@@ -325,7 +325,7 @@ def _with_processes(
 
 
 def _last_reason(provider: Provider) -> str:
-    """Why a daemon has ended, as the last line of its log says."""
+    """Return why a daemon exited, from the last line of its log."""
     last = provider.log.read_text(encoding="utf-8", errors="replace").strip().rpartition("\n")[2]
     try:
         return str(json.loads(last)["reason"])

@@ -1,4 +1,4 @@
-"""A node's store is damaged, or its whole data directory is lost: it is not served from, and comes back."""
+"""Drills: a node's store is damaged or its data directory lost; it must refuse to run, then recover."""
 
 import asyncio
 import shutil
@@ -20,7 +20,7 @@ MEND: Final = "yakujo restore"
 
 
 async def damaged_store(asked: Asked, account: Account) -> None:
-    """The last asked.count bytes of the store are cut; after it is restored, one bit of it is flipped."""
+    """Cut `asked.count` bytes off a node's store, later flip one bit, and check each restore."""
     scenario = trades(mixed(2), asked.seed)
     half = len(scenario.blocks) // 2
     async with Stage(asked, account, scenario) as stage:
@@ -44,7 +44,7 @@ async def damaged_store(asked: Asked, account: Account) -> None:
 
 
 async def lost_directory(asked: Asked, account: Account) -> None:
-    """All that the node keeps is removed, its ledger's server included; keys and settings stay."""
+    """Delete a node's data directory, its ledger copy included, and check that it can be restored."""
     scenario = trades(mixed(1), asked.seed)
     half = len(scenario.blocks) // 2
     async with Stage(asked, account, scenario) as stage:
@@ -63,7 +63,7 @@ async def lost_directory(asked: Asked, account: Account) -> None:
 
 
 async def _restored(stage: Stage, damage: str) -> None:
-    """The node refuses to run, says what to do, and comes back by that."""
+    """Check that the node refuses to start and names the remedy; then restore and start it."""
     reason = await stage.refused(SP)
     said = [] if MEND in reason else [f"it says: {reason}"]
     stage.account.must(f"a node does not start with this ({damage}), and its log says what to do", said)
@@ -77,9 +77,9 @@ async def _restored(stage: Stage, damage: str) -> None:
 
 
 def _cut(store: Path, most: int) -> int:
-    """Cut whole pages off the end, at most half of the file; how many bytes.
+    """Truncate the store by whole pages, at most half of the file; return the bytes removed.
 
-    What still stood in the log is brought into the file first: there it would outlive the cut.
+    The WAL is checkpointed first, since its contents would survive the cut.
     """
     with closing(connect(store)) as connection:
         connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")

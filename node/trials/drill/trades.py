@@ -1,4 +1,4 @@
-"""Trades that a drill chooses, told by the demo's stories."""
+"""Builders of drill scenarios from chosen stories of the demo."""
 
 from collections.abc import Callable, Iterable
 from functools import partial
@@ -12,13 +12,13 @@ from node.trials.demo.scenario import Block, Scenario
 from node.trials.demo.stories import Teller
 
 Told = tuple[Firm, str, Callable[[Teller], None]]
-"""Whose trade it is, what becomes of it, and how it is told."""
+"""The plan of one trade: its asset manager, its story's name, and the function that scripts it."""
 
 IN_ONE_MESSAGE: Final = (BrokerReporting.REPORT,)
 
 
 def trades(told: Iterable[Told], seed: int, ways: tuple[BrokerReporting, ...] = IN_ONE_MESSAGE) -> Scenario:
-    """A scenario of these trades, in this order. ways: in which the broker tells of them."""
+    """Build a scenario of these trades, in order. ways: the broker's reporting styles to draw from."""
     random = Random(seed)  # noqa: S311 - for play, and the same each time
     book = Book(random)
     blocks = []
@@ -30,22 +30,22 @@ def trades(told: Iterable[Told], seed: int, ways: tuple[BrokerReporting, ...] = 
 
 
 def matched(manager: Firm, count: int) -> list[Told]:
-    """Trades that match."""
+    """Plan `count` trades of an asset manager that match."""
     return [(manager, "matched", Teller.matched)] * count
 
 
 def mismatched(manager: Firm, detail: str) -> Told:
-    """A trade whose two sides differ in one thing."""
+    """Plan a trade whose two sides differ in `detail`, such as "price"."""
     return manager, "mismatched", partial(Teller.mismatched, detail=detail)
 
 
 def mixed(rounds: int) -> list[Told]:
-    """Of each asset manager some that match, some that do not, some taken back, some replaced."""
+    """Plan matched, mismatched, cancelled and replaced trades for each asset manager, `rounds` times."""
     found: list[Told] = []
     for _ in range(rounds):
         for manager in MANAGERS:
             found += [*matched(manager, 3), mismatched(manager, "price")]
-            # An ISO 20022 investor has no words for it.
+            # The demo's ISO 20022 investor cannot cancel or replace.
             for by_broker in (True, False) if manager is not MANAGER_B else (True,):
                 found.append((manager, "cancelled", partial(Teller.cancelled, by_broker=by_broker)))
                 found.append((manager, "replaced", partial(Teller.replaced, by_broker=by_broker)))

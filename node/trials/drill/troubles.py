@@ -1,4 +1,4 @@
-"""What befalls one of three providers, and how its operator mends it with the commands of the manual."""
+"""The incidents of the recoveries drill, each with its repair by the manual's commands."""
 
 import asyncio
 import shutil
@@ -19,27 +19,27 @@ from node.trials.drill.market import ACTS_TOO, DrillMarket
 MEANWHILE_SECONDS: Final = (1.0, 4.0)
 STORE_FILES: Final = "yakujo.db*"
 OWN: Final = ("clients", "data", "keys", CARD_FILE, NETWORK_FILE, NODE_FILE)
-"""What of a provider's folder is the node's own: its clients' folders lie beside it."""
+"""The entries of a provider's folder that belong to the node, unlike the clients' exchange folders."""
 SAYS: Final = "another node runs with the same key"
 
 
 @dataclass(frozen=True, slots=True)
 class TroubledMarket:
-    """Where a trouble happens."""
+    """The drill network and the random source with which a simulated incident runs."""
 
     stage: DrillMarket
     random: Random
 
     def any_of_three(self) -> Provider:
-        """One of the providers."""
+        """Pick one of the three providers at random."""
         return self.stage.providers[self.random.choice(PROVIDERS)]
 
     async def trade_on(self) -> None:
-        """Let the firms trade for a moment."""
+        """Wait a few seconds while the firms keep trading."""
         await asyncio.sleep(self.random.uniform(*MEANWHILE_SECONDS))
 
     async def type(self, provider: Provider, *words: str | Path) -> None:
-        """Type a command that must succeed. Raises DemoError where it does not."""
+        """Run a `yakujo` command at a provider. Raises DemoError if it fails."""
         command = [str(word) for word in words]
         code, _, errors = await self.stage.typed(provider.sp, *command)
         self.stage.account.tell(f"at {provider.sp}: yakujo {' '.join(command)}")
@@ -48,7 +48,7 @@ class TroubledMarket:
 
 
 async def lost_store(scene: TroubledMarket) -> None:
-    """The disk with the store breaks."""
+    """Kill a random node and delete its store; then restore and restart it."""
     provider = scene.any_of_three()
     await _lost(scene, provider)
     for file in provider.data.glob(STORE_FILES):
@@ -58,7 +58,7 @@ async def lost_store(scene: TroubledMarket) -> None:
 
 
 async def older_backup(scene: TroubledMarket) -> None:
-    """A host is gone with all that was on it; a backup of it is a little older."""
+    """Lose a random node's whole host, and rebuild it from a slightly older backup."""
     provider, folder = scene.any_of_three(), scene.stage.folder
     key, backups, made = folder / "backup-key", folder / f"backups-{provider.sp}", folder / "made-anew"
     if not key.exists():
@@ -78,7 +78,7 @@ async def older_backup(scene: TroubledMarket) -> None:
 
 
 async def replaced_host(scene: TroubledMarket) -> None:
-    """A node moves to another host. Later the old one is started by mistake, and must not run."""
+    """Move a random node to a new host, and check that the old host then refuses to start."""
     provider = scene.any_of_three()
     old, new = (provider.folder / name for name in ("old-host", "new-host"))
     await scene.stage.end(provider.sp)
@@ -99,7 +99,7 @@ async def replaced_host(scene: TroubledMarket) -> None:
 
 
 async def lost_keys(scene: TroubledMarket) -> None:
-    """A node's keys are lost: it gets new ones, and another provider grants it the past days."""
+    """Lose a node's keys, issue new ones, and have another provider grant it access to past days."""
     other, second, provider = (scene.stage.providers[sp] for sp in PROVIDERS)
     leis = [firm.lei for firm in ACTS_TOO]
     await _lost(scene, provider)
@@ -125,7 +125,7 @@ async def lost_keys(scene: TroubledMarket) -> None:
 
 
 async def release_taken_back(scene: TroubledMarket) -> None:
-    """A node's store is made fit for an earlier release, and is taken up again."""
+    """Downgrade a random node's store for an earlier release; then restore and restart the node."""
     provider = scene.any_of_three()
     await scene.stage.end(provider.sp)
     await scene.type(provider, "downgrade", provider.folder)
@@ -143,7 +143,7 @@ TROUBLES: Final[dict[str, Callable[[TroubledMarket], Awaitable[None]]]] = {
 
 
 async def _lost(scene: TroubledMarket, provider: Provider) -> None:
-    """A host dies, and its store is lost."""
+    """Kill a provider's host, and record that its store is lost."""
     await scene.stage.kill(provider.sp, ProviderProcess.DAEMON, ProviderProcess.LEDGER)
     await provider.end()  # what else the host ran
     scene.stage.lose()
@@ -158,7 +158,7 @@ def _remove(path: Path) -> None:
 
 
 async def _restart_numbers(scene: TroubledMarket, provider: Provider) -> None:
-    """The node's FIX sessions are older than those of its clients: both begin with 1 again."""
+    """Reset the FIX sessions to sequence number 1, since the restored node's are behind its clients'."""
     for client in scene.stage.clients.values():
         if isinstance(client, DemoFixClient) and client.firm.sp == provider.sp:
             scene.stage.account.tell(f"{client.firm.client}: {await client.restart_numbers()}")

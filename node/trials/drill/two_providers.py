@@ -1,4 +1,4 @@
-"""A broker with two providers: the first is killed, it goes on through the second, the first returns."""
+"""Drill: a broker's first provider is killed, it fails over to its second, and the first returns."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
@@ -28,7 +28,7 @@ BACKUP: Final = replace(BROKER, sp=SECOND)
 
 
 async def two_providers(asked: Asked, account: Account) -> None:
-    """The day is traded within asked.seconds; the first provider is killed in the midst of it."""
+    """Trade for `asked.seconds`, killing the broker's first provider midway; check the failover."""
     told = sorted(mixed(ROUNDS), key=lambda trade: trade[1] != "mismatched")  # these have most to be told of
     scenario = trades(
         told, asked.seed, (BrokerReporting.RECAP, BrokerReporting.REPORT, BrokerReporting.RECAP)
@@ -64,7 +64,7 @@ async def two_providers(asked: Asked, account: Account) -> None:
 
 
 class Broker(DemoFixClient):
-    """The broker's session at its second provider, beside the one at its first: it speaks through one."""
+    """A simulated broker with FIX sessions at two providers, which sends through one at a time."""
 
     def __init__(self, first: DemoFixClient, provider: Provider, folder: Path) -> None:
         super().__init__(BACKUP, provider, folder)
@@ -75,7 +75,7 @@ class Broker(DemoFixClient):
         self._has_repeated = asyncio.Event()
 
     async def send(self, sending: Sending) -> None:
-        """Through the first provider, or through the second from when the first is given up."""
+        """Send through the first provider, or through the second after the failover."""
         if self._turned.is_set() or not await self._sent_through_first(sending):
             await self._has_repeated.wait()  # what came before goes first
             await super().send(sending)
@@ -93,7 +93,7 @@ class Broker(DemoFixClient):
         return True
 
     def unheard(self) -> int:
-        """How many messages the first provider was given and has not answered."""
+        """Count the messages sent to the first provider that it has not answered."""
         return len(self._unheard())
 
     def _unheard(self) -> list[Sending]:
@@ -101,7 +101,7 @@ class Broker(DemoFixClient):
         return [sending for sending in self._carried if _reference(sending) not in told]
 
     async def turn(self) -> int:
-        """Give the first provider up, and repeat what it has not answered; how many messages that is."""
+        """Switch to the second provider and resend the unanswered messages; return how many."""
         unheard = self._unheard()
         self._turned.set()
         self.repeated |= {_reference(sending) for sending in unheard}
@@ -129,7 +129,7 @@ async def _with_two_sessions(stage: Stage) -> AsyncIterator[Broker]:
 
 
 async def _all_heard_at_the_second(stage: Stage, broker: Broker) -> None:
-    """Every result reaches the broker at its second provider while the first is dead."""
+    """Check that every result reaches the broker through its second provider while the first is down."""
 
     def is_told() -> bool:
         stage.listen()
@@ -146,7 +146,7 @@ async def _all_heard_at_the_second(stage: Stage, broker: Broker) -> None:
 
 
 async def _all_told_by_the_first(stage: Stage, broker: Broker) -> None:
-    """Each delivery of the first provider comes once: what became final last is still on its way now."""
+    """Check that each delivery of the first provider arrives once, waiting for the last ones."""
 
     def deviations() -> list[str]:
         return list(delivery_deviations(stage.providers[FIRST], broker.first))
@@ -159,7 +159,7 @@ async def _all_told_by_the_first(stage: Stage, broker: Broker) -> None:
 
 
 async def _hold(stage: Stage, broker: Broker) -> None:
-    """What must hold once the first provider is back."""
+    """Check the invariants once the first provider is back."""
     _allow_repetitions(stage, broker)
     await stage.hold()
     account, providers = stage.account, stage.providers
@@ -172,12 +172,11 @@ async def _hold(stage: Stage, broker: Broker) -> None:
 
 
 def _allow_repetitions(stage: Stage, broker: Broker) -> None:
-    """What is repeated is answered once more: as received, or as cancelled where that stands already."""
     stage.allow_repetitions((BROKER.client, reference) for reference in broker.repeated)
 
 
 def _other_words(broker: Broker, expected: dict[tuple[str, str], Expected]) -> Iterator[str]:
-    """Where the first provider's last word is not the final one, or it has told one thing twice."""
+    """Report where the first provider's last status is not the final one, or a receipt came too often."""
     said: dict[str, list[str]] = {}
     for heard in _said(broker.first):
         said.setdefault(heard.reference, []).append(heard.status)
@@ -188,7 +187,7 @@ def _other_words(broker: Broker, expected: dict[tuple[str, str], Expected]) -> I
 
 
 def _lines(stage: Stage) -> list[str]:
-    """What is missing in what was heard."""
+    """Describe the deviations while answers are outstanding."""
     found = stage.verdict.deviations() if stage.verdict.outstanding() else {}
     return [f"{' '.join(key)}: {text}" for key, texts in found.items() for text in texts]
 

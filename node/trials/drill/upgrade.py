@@ -1,4 +1,4 @@
-"""A network goes over from one contract to the next under load; one node has the next one only later."""
+"""Drill: a network activates the next matching contract under load; one node installs it only later."""
 
 import asyncio
 import json
@@ -61,13 +61,13 @@ WITHOUT_THE_NEXT: Final = f"""
 for _register in (CONTRACTS, FORGET, HALVES_OF):
     del _register["{TO}"]
 """
-"""What makes a release that does not have the next contract yet."""
+"""A patch that simulates a release without the next contract."""
 
 
 async def upgrade(asked: Asked, account: Account) -> None:
-    """Trading without a pause: asked.seconds, in thirds, beside what voting, ending and starting take.
+    """Activate the next matching contract while trading, in three phases of `asked.seconds` in all.
 
-    Where another release is given, it is the nodes' program that changes.
+    If `asked.program` names another release, upgrade the nodes from that release instead.
     """
     if asked.program is not None:
         await program_upgrade(asked, account)
@@ -101,14 +101,14 @@ async def upgrade(asked: Asked, account: Account) -> None:
 
 
 def _scenario(seed: int) -> Scenario:
-    """Trades that match, that do not, that are taken back and replaced, with clients of all providers."""
+    """Build matched, mismatched, cancelled and replaced trades with clients of all providers."""
     told = mixed(ROUNDS)
     Random(seed).shuffle(told)  # noqa: S311 - for play, and the same each time
     return trades(told, seed)
 
 
 async def _play(stage: Stage, phases: Phases, seconds: float) -> int:
-    """Everything that happens while the firms trade; from which position on the next contract judges."""
+    """Run the drill's phases; return the first position that the next contract decides."""
     phases.begin(BEFORE)
     await asyncio.sleep(seconds)
     phases.begin(VOTE)
@@ -134,7 +134,7 @@ async def _play(stage: Stage, phases: Phases, seconds: float) -> int:
 
 
 async def _lead(stage: Stage) -> None:
-    """Have the server that is to end lead the ledger: then its end is felt most."""
+    """Make the server that will be stopped the ledger's leader, so that stopping it hurts most."""
     async with engine_of(stage.providers[PROVIDERS[0]]) as client:
         if not await lead(client, BEHIND):
             raise DemoError(f"the server of {BEHIND} does not come to lead the ledger")
@@ -142,7 +142,7 @@ async def _lead(stage: Stage) -> None:
 
 
 async def _caught_up(stage: Stage, size: int) -> None:
-    """Return when the node has decided what waited, and none of its clients has waited long, for a while."""
+    """Wait until the node has decided its backlog and has answered promptly for a while."""
     behind, since = stage.providers[BEHIND], time.monotonic()
 
     def is_steady() -> bool:
@@ -168,7 +168,7 @@ def _have_said_what_they_have(stage: Stage) -> bool:
 
 
 async def _vote(stage: Stage) -> int:
-    """Two of three vote for the next contract; from which position on it judges."""
+    """Have two of three members vote for the next contract; return the first position it decides."""
     act = ActivateContract(contract=contract_id(TO))
     for sp in ("sp1", "sp2"):
         settings = load_settings(stage.providers[sp].folder / NODE_FILE)
@@ -180,7 +180,7 @@ async def _vote(stage: Stage) -> int:
 
 
 async def _unsaid(stage: Stage) -> list[str]:
-    """Where `yakujo status` does not say it, or does not end with the code by which monitoring notices."""
+    """Report if `yakujo status` does not name the missing contract or has the wrong exit code."""
     needed = contract_id(TO)
     code, out, _ = await stage.typed(BEHIND, "status", "--json", str(stage.providers[BEHIND].folder))
     told = json.loads(out)
@@ -201,7 +201,7 @@ def _decided(stage: Stage, since: int) -> Iterator[str]:
 
 
 def _mixed(providers: tuple[Provider, ...], since: int, account: Account) -> Iterator[str]:
-    """Decisions and results of another contract than that of their position."""
+    """Report decisions and results that name another contract than that of their position."""
     query = (
         "SELECT position, contract, json_extract(outcome, '$.contract') FROM decided"
         " JOIN outcome USING (position)"
@@ -220,7 +220,7 @@ def _mixed(providers: tuple[Provider, ...], since: int, account: Account) -> Ite
 
 
 def _hold_waits(stage: Stage, phases: Phases) -> None:
-    """Nobody whose node was up has waited long. What waited for the node that was not is told for itself."""
+    """Check that no client of a running node waited long; log separately the waits for the halted node."""
     account, behind = stage.account, stage.providers[BEHIND]
     up = [provider for provider in stage.providers.values() if provider.sp != BEHIND]
     waits = {f"first answers at {provider.sp}": first_answers(provider) for provider in up}

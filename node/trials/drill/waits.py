@@ -1,4 +1,4 @@
-"""The other side's node is away: what the rules of the relationship allow meanwhile."""
+"""Drill: the counterparty's node is down, and results are released as provisional after the agreed wait."""
 
 from collections.abc import Iterator, Mapping
 from functools import partial
@@ -17,11 +17,11 @@ from node.trials.drill.trades import matched, trades
 
 TRADES: Final = 5
 ADVISORY: Final = ("3", "2")
-"""How FIX says that a result is provisional: neither accepted nor rejected (87), advisory (573)."""
+"""FIX values of a provisional result: neither accepted nor rejected (87), advisory (573)."""
 
 
 async def waits(asked: Asked, account: Account) -> None:
-    """The rules have a result wait for asked.seconds, which here are whole."""
+    """Kill the investor's node; check that results come as provisional after `asked.seconds`, rounded."""
     wait = max(1, round(asked.seconds))
     scenario = trades(matched(MANAGER_B, TRADES), asked.seed)
     async with Stage(asked, account, scenario, partial(prepare, planned=_plan(wait))) as stage:
@@ -51,7 +51,7 @@ def _plan(wait: int) -> Mapping[str, Any]:
 
 
 async def _say(stage: Stage, block: Block, *, by_broker: bool) -> None:
-    """Have one side of a trade speak."""
+    """Send one side's messages of a trade."""
     for sending in block.sendings:
         if (sending.client == BROKER.client) == by_broker:
             await stage.clients[sending.client].send(sending)
@@ -64,7 +64,7 @@ def _accepted(stage: Stage) -> int:
 
 
 def _provisional(stage: Stage) -> set[str]:
-    """The references of which the broker has heard a provisional result."""
+    """Return the references for which the broker has received a provisional result."""
     heard = [fix_fields(native.raw)[1] for native in stage.clients[BROKER.client].heard()]
     return {fields["755"] for fields in heard if (fields.get("87"), fields.get("573")) == ADVISORY}
 
@@ -77,7 +77,7 @@ def _final(stage: Stage) -> Iterator[str]:
 
 
 def _early(stage: Stage, wait: int) -> Iterator[str]:
-    """A provisional result that was queued sooner after its block was made than the rules allow."""
+    """Report provisional results that were queued sooner after their block than the rules allow."""
     query = (
         "SELECT delivery.id, delivery.queued, archive.block FROM delivery JOIN outcome"
         " ON outcome.id = delivery.outcome JOIN archive ON archive.first <= outcome.position"

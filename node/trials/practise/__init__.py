@@ -1,10 +1,10 @@
-"""A counterparty to practise with: it answers what a client of a trial network sends, each trade otherwise.
+"""A simulated counterparty that answers a trial network's client, with a different outcome each trade.
 
-turns         how it can answer
-saying        its messages, made of what the client has said
-steps         what it says next about a trade
-situation     how a trade stands, from the node's store
-counterparty  a client of the node for each side, through whose folders it speaks
-allowed       whether a network is a trial
-practise      all of it together, until somebody presses Ctrl-C
+outcomes      the outcomes that it can play
+messages      its messages, built from the client's
+steps         its next step for a trade
+situation     a trade's state, read from the node's store
+counterparty  the folder clients through which it sends, one for each side
+trial_check   the check that a network is a trial
+practice      the session that combines these until Ctrl-C
 """

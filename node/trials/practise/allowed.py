@@ -1,4 +1,4 @@
-"""Whether a network is a trial, in which one program may speak for both sides."""
+"""The check that a network is a trial, in which one program may act for both sides."""
 
 import tomllib
 from pathlib import Path
@@ -11,11 +11,11 @@ _ONLY = "`yakujo practise` speaks for the other side, so it runs only in a trial
 
 
 class NoTrialError(YakujoError):
-    """The network is no trial; the message says by what that shows."""
+    """The network is not a trial network; the message gives the evidence."""
 
 
 def check_trial(folder: Path, founded: Network, now: Network) -> None:
-    """Raise NoTrialError unless one hand has every key, and all who were there at first are made up."""
+    """Raise NoTrialError unless this folder holds every key and all founding firms are fictional."""
     plan = tomllib.loads((shared_folder("conf") / "plan.toml").read_text(encoding="utf-8"))
     made_up = {institution["lei"] for institution in plan["institutions"]}
     if founded.shadow:

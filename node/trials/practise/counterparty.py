@@ -1,6 +1,6 @@
-"""The counterparty as a client of the node, one for each side: it speaks by files in folders of its own.
+"""The simulated counterparty's folder clients at the node, one for the broker and one for the investor.
 
-The names of these files are all that it remembers: number, turn, trade and step.
+Its only memory is the names of the files that it has sent: number, outcome, trade and step.
 """
 
 from collections.abc import Iterable, Iterator
@@ -38,7 +38,7 @@ poll_seconds = 0.2
 
 
 class Taken(NamedTuple):
-    """A step that was taken. number: in the order of all."""
+    """A step that the simulated counterparty has sent for a trade. number: its order among all steps."""
 
     number: int
     turn: Turn
@@ -47,14 +47,14 @@ class Taken(NamedTuple):
 
 
 class Counterparty:
-    """Speaks for made-up institutions. folder: the node's."""
+    """The file sender of `yakujo practise`, acting for fictional institutions. folder: the node's."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
         self.taken = sorted(set(self._read()))
 
     def connect(self, institutions: Iterable[Institution]) -> bool:
-        """Make the clients' files; whether any is new."""
+        """Create the counterparty's client settings files; return whether any is new."""
         is_new = False
         for one in institutions:
             name = NAMES[one.role]
@@ -67,7 +67,7 @@ class Counterparty:
         return is_new
 
     def say(self, role: Role, trade: str, turn: Turn, step: Step) -> None:
-        """Drop a step's messages for the node to take, each part whole."""
+        """Write a step's messages to the node's input folder, one atomic file for each submission."""
         number = self.taken[-1].number + 1 if self.taken else 1
         name = "_".join((f"{number:06}", turn, trade, step.name))
         for place, messages in enumerate(step.said):
@@ -75,20 +75,20 @@ class Counterparty:
         self.taken.append(Taken(number, turn, trade, step.name))
 
     def clear(self) -> None:
-        """Take the answers away, as a client does: the store has them all."""
+        """Delete the answer files, as a client would; the store keeps all answers."""
         for role in NAMES:
             for path in self._place(role, "out").glob("*.json"):
                 path.unlink(missing_ok=True)
 
     def of(self, trade: str) -> list[Taken]:
-        """What was said about a trade, in order."""
+        """List the steps sent for a trade, in order."""
         return [one for one in self.taken if one.trade == trade]
 
     def _place(self, role: Role, part: str) -> Path:
         return self._folder / "exchange" / NAMES[role] / part
 
     def _read(self) -> Iterator[Taken]:
-        """What the folders hold: the node moves a file whose message it has stored to the archive."""
+        """Recover the sent steps from the input folder and the archive, where the node moves stored files."""
         for role in NAMES:
             for part in ("in", "archive"):
                 for path in self._place(role, part).glob("[0-9]*.json"):

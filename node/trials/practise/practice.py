@@ -1,6 +1,6 @@
-"""Answers what clients send in a trial network, until somebody presses Ctrl-C, and says what it does.
+"""The session of `yakujo practise`: answers a trial client's trades and explains each step.
 
-The client's messages are read in the store of the node beside it; the answers go the way of every message.
+It reads the client's messages from the running node's store, and submits its own like any other client.
 """
 
 import time
@@ -26,9 +26,9 @@ from node.trials.practise.turns import COMING, Turn, after
 
 LOOK_SECONDS: Final = 0.5
 QUIET_SECONDS: Final = 3.0
-"""After which a trade counts as told, where figures could still come by themselves."""
+"""The silence after which a trade counts as complete, although amounts could still follow separately."""
 TOLD_SECONDS: Final = 10.0
-"""How long to wait for what becomes of an answer before saying that it was given."""
+"""How long to wait for a step's result before reporting the step without it."""
 _REFUSALS: Final = 50
 
 SO: Final = {
@@ -48,9 +48,9 @@ SO: Final = {
 
 @dataclass(slots=True)
 class _Trade:
-    """What is known of a trade that is not settled. since: of its last news. spoken: what was answered last.
+    """A trade in progress. since: time of its last activity. spoken: the last step sent.
 
-    before: the last result at that time.
+    before: the latest result when that step was sent.
     """
 
     since: float
@@ -60,9 +60,9 @@ class _Trade:
 
 @dataclass
 class Practice:
-    """The counterparty at work. folder: the node's. fixed: how it answers all trades, if alike.
+    """A running simulated counterparty. folder: the node's. fixed: one outcome for all trades, or None.
 
-    say: shows a person a sentence.
+    say: prints a sentence for the user.
     """
 
     folder: Path
@@ -80,19 +80,19 @@ class Practice:
         self._counterparty = Counterparty(self.folder)
 
     def connect(self) -> bool:
-        """Make its clients' files; whether the node has to read them yet."""
+        """Create the counterparty's client settings files; return whether the node must reload them."""
         return self._counterparty.connect(self._network.institutions)
 
     @property
     def coming(self) -> Turn:
-        """How the next trade is answered."""
+        """The outcome that the counterparty will play for the next new trade."""
         if self.fixed is not None:
             return self.fixed
         firsts = [one for one in self._counterparty.taken if not is_new([one.step])]
         return after(firsts[-1].turn) if firsts else Turn.MATCHED
 
     def look(self) -> None:
-        """Answer what there is to answer."""
+        """Read the node's store once, and send the next step of each trade that needs one."""
         with reading(self.settings) as view:
             self._tell_refused(view)
             for trade in self._news(view):
@@ -105,7 +105,7 @@ class Practice:
         self._counterparty.clear()
 
     def _news(self, view: View) -> list[str]:
-        """The trades that were spoken of since the last look, the oldest first."""
+        """List the trades with new messages since the last poll, oldest first."""
         last = said_table.last_position(view.connection)
         if last == self._read:
             return []
@@ -114,7 +114,7 @@ class Practice:
         return found[::-1]
 
     def _go_on(self, view: View, trade: Practised, known: _Trade) -> bool:
-        """Answer a trade, or say what has become of that; whether nothing more is to be done about it now."""
+        """Send a trade's next step or report the last one's result; return whether it is done for now."""
         told = str(trade.last.position) if trade.last is not None else ""
         if known.spoken is not None:
             is_told = told != known.before and not trade.now.awaited
@@ -137,7 +137,7 @@ class Practice:
 
     @property
     def _consents(self) -> bool:
-        """To what a client asks for next: yes and no in turn, unless all are answered alike."""
+        """Whether to accept the client's next request: yes and no in turn, unless the outcome is fixed."""
         if self.fixed is not None:
             return self.fixed is not Turn.REFUSED
         answered = [one for one in self._counterparty.taken if one.step.startswith((CONSENT, REFUSE))]
@@ -152,7 +152,7 @@ class Practice:
         self.say(text)
 
     def _tell_refused(self, view: View) -> None:
-        """Say what the provider has rejected: the other side never hears of that."""
+        """Report messages that the provider rejected, which never reach the counterparty."""
         found = [one for one in refused_messages(view, None, None, _REFUSALS) if one.at > self._began]
         for one in reversed(found):
             whose = "the other side's message" if one.client in NAMES.values() else f"what {one.client} sent"
@@ -163,7 +163,7 @@ class Practice:
 
 
 def _in_words(trade: Practised) -> str:
-    """What a client has sent, in a few words."""
+    """Summarize the client's trade in a few words."""
     heard = Heard(trade.now.heard)
     terms, block = heard.terms, heard.block
     security = terms.instrument.japan_code or terms.instrument.isin

@@ -1,7 +1,7 @@
-"""What the counterparty says, made of what the client has said. Pure: the same gives the same.
+"""Pure functions that build the simulated counterparty's messages from the client's.
 
 heard = Heard(messages)
-Saying(role, heard, reference).figures(funds)     the whole trade, with these funds
+Saying(role, heard, reference).whole(funds)     the whole trade, with these funds
 """
 
 import hashlib
@@ -36,48 +36,49 @@ _LOT: Final = 100
 
 @dataclass(frozen=True)
 class Heard:
-    """What the client's messages in force say of a trade. There is at least one that states something."""
+    """The client's current messages about a practice trade; at least one carries trade details."""
 
     messages: tuple[Message, ...]
 
     @cached_property
     def stating(self) -> tuple[Stating, ...]:
-        """Those that state something."""
+        """The messages that carry trade details: notices, allocations, confirmations and calculations."""
         return tuple(one for one in self.messages if isinstance(one, Stating))
 
     @property
     def terms(self) -> Terms:
-        """As last said."""
+        """The trade terms in the client's latest message."""
         return self.stating[-1].terms
 
     @property
     def block(self) -> BlockFigures | None:
-        """As last said; None where only single funds were spoken of."""
+        """The client's latest block figures; None if it has only sent single funds."""
         return next((one.block for one in reversed(self.stating) if one.block is not None), None)
 
     @property
     def funds(self) -> tuple[FundFigures, ...]:
-        """All money."""
+        """The amounts of all funds in the client's confirmations or calculations."""
         told = (one for one in self.stating if isinstance(one, Confirmation | InvestorCalculation))
         return tuple(fund for one in told for fund in one.funds)
 
     @property
     def allocations(self) -> tuple[Allocation, ...]:
-        """How the block is split, where that was said by itself."""
+        """The allocations in the client's allocation instructions."""
         told = (one for one in self.stating if isinstance(one, AllocationInstruction))
         return tuple(part for one in told for part in one.allocations)
 
     @property
     def is_whole(self) -> bool:
-        """Whether there is money for all of the block."""
+        """Whether the funds with amounts add up to the block's quantity."""
         return self.block is not None and total([f.quantity for f in self.funds]) == self.block.quantity
 
 
 @dataclass(frozen=True)
 class Saying:
-    """Says things under one reference.
+    """A builder of the simulated counterparty's messages under one reference.
 
-    role: of who speaks. names_block: it names the client's block, where others of the client's look the same.
+    role: the counterparty's. names_block: link to the client's block, because others of its blocks look
+    alike.
     """
 
     role: Role
@@ -86,7 +87,7 @@ class Saying:
     names_block: bool = False
 
     def _head(self, replaces: str | None = None) -> dict[str, Any]:
-        """What its messages have in common."""
+        """Return the fields that all of these messages share."""
         first = self.heard.stating[0]
         other = Role.INVESTOR if self.role is Role.BROKER else Role.BROKER
         named = (Link(kind=OWN_BLOCK[other], value=first.reference),) if self.names_block else ()
@@ -101,7 +102,7 @@ class Saying:
         }
 
     def block(self, accounts: Sequence[FundAccount] = ()) -> tuple[Message, ...]:
-        """The block without money. accounts: among which an investor splits what nobody has split yet."""
+        """Build the block without amounts. accounts: the funds to use if nobody has allocated it yet."""
         head, block = self._head(), self.heard.block
         assert block is not None
         if self.role is Role.BROKER:
@@ -111,14 +112,14 @@ class Saying:
         return (AllocationInstruction(**head, block=block, allocations=parts),)
 
     def money(self, funds: tuple[FundFigures, ...]) -> tuple[Message, ...]:
-        """The funds' money alone, about a block that it has named `reference` before."""
+        """Build the message with the funds' amounts, for a block that was sent earlier."""
         kind = Confirmation if self.role is Role.BROKER else InvestorCalculation
         return (kind(**self._head(), block=self.heard.block, funds=funds),)
 
     def whole(
         self, funds: tuple[FundFigures, ...], block: BlockFigures | None = None, replaces: str | None = None
     ) -> tuple[Message, ...]:
-        """The block and the funds' money. block: where not as the client has it."""
+        """Build the messages for the block and the funds' amounts. block: if not the client's figures."""
         head, block = self._head(replaces), block or self.heard.block
         assert block is not None
         if self.role is Role.BROKER:
@@ -134,12 +135,12 @@ class Saying:
 
 
 def reference_of(trade: str, step: str) -> str:
-    """What the counterparty calls its messages: the same for the same step, and short enough for SWIFT."""
+    """Derive the counterparty's reference for a trade's step: deterministic, and short enough for SWIFT."""
     return f"PRAC{hashlib.sha256(f'{trade}/{step}'.encode()).hexdigest()[:10].upper()}"
 
 
 def same(heard: Heard) -> tuple[FundFigures, ...]:
-    """The client's figures; where it gives no money, some of usual size."""
+    """Return the client's fund figures, or typical amounts for its allocations if it sent none."""
     if heard.funds:
         return tuple(fund.model_copy(update={"reference": None}) for fund in heard.funds)
     assert heard.block is not None
@@ -147,7 +148,7 @@ def same(heard: Heard) -> tuple[FundFigures, ...]:
 
 
 def one_unit_off(funds: tuple[FundFigures, ...], side: Side) -> tuple[FundFigures, ...]:
-    """The same with the least amount that there is, one yen, less commission for the first fund."""
+    """Return the funds with the first one's commission one minor unit lower, or higher if it is zero."""
     first, *others = funds
     unit = least_amount(first.net.currency)
     off = -unit if first.commission.amount >= unit else unit
@@ -158,14 +159,14 @@ def one_unit_off(funds: tuple[FundFigures, ...], side: Side) -> tuple[FundFigure
 
 
 def least_amount(currency: str) -> Decimal:
-    """One yen, one cent."""
+    """Return a currency's smallest amount, such as one yen or one cent."""
     return Decimal(1).scaleb(-MINOR_UNITS[currency])
 
 
 def at_another_price(
     block: BlockFigures, funds: tuple[FundFigures, ...], side: Side
 ) -> tuple[BlockFigures, tuple[FundFigures, ...]]:
-    """The same, each share for one more."""
+    """Return the block and the funds at a price that is one currency unit higher."""
     price = block.price.model_copy(update={"value": block.price.value + 1})
     changes: dict[str, object] = {"price": price}
     if block.gross is not None:
@@ -189,7 +190,7 @@ def _gross(quantity: Decimal, price: Price) -> Charge:
 
 
 def _computed(part: Allocation, average: Price, side: Side) -> FundFigures:
-    """A fund's money at a commission of 10 basis points and a tax of 10 % on it, both truncated."""
+    """Compute a fund's amounts with 10 basis points of commission and 10 % tax on it, both truncated."""
     price = part.price or average
     gross, decimals = _gross(part.quantity, price), MINOR_UNITS[price.currency]
     commission = rounded(gross.amount * _COMMISSION_RATE, decimals, Mode.DOWN)
@@ -209,7 +210,7 @@ def _computed(part: Allocation, average: Price, side: Side) -> FundFigures:
 
 
 def _split(quantity: Decimal, accounts: Sequence[FundAccount]) -> tuple[Allocation, ...]:
-    """Between the first two funds in whole lots; all to the first one where that is too little."""
+    """Allocate whole lots to the first two funds, or everything to the first if the quantity is small."""
     half = quantity // (2 * _LOT) * _LOT
     if len(accounts) == 1 or not half:
         return (Allocation(account=accounts[0], quantity=quantity),)

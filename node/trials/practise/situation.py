@@ -1,4 +1,4 @@
-"""How a trade stands for the counterparty, from the node's store."""
+"""The state of a practice trade from the simulated counterparty's side, read from the node's store."""
 
 from dataclasses import dataclass
 
@@ -26,10 +26,10 @@ from node.trials.practise.steps import Situation
 
 @dataclass(frozen=True, slots=True)
 class Practised:
-    """A trade that a client practises with.
+    """A trade between a client and the simulated counterparty.
 
-    client: its name, empty where it has taken back all. reference: what it calls the trade. last: what both
-    sides were last told.
+    client: its name; empty if it has cancelled everything. reference: the client's reference. last: the
+    latest result reported to both sides.
     """
 
     now: Situation
@@ -39,7 +39,7 @@ class Practised:
 
     @property
     def told(self) -> AnswerStatus | None:
-        """What the client was last told; None where nothing yet."""
+        """The status last reported to the client; None if there is none yet."""
         if self.last is None:
             return None
         role = Role.INVESTOR if self.now.role is Role.BROKER else Role.BROKER
@@ -47,7 +47,7 @@ class Practised:
 
 
 def practised(view: View, trade: str, *, is_quiet: bool) -> Practised | None:
-    """How a trade stands; None where there is none, or two clients speak with one another."""
+    """Load a practice trade's state; None if it does not exist or is between two real clients."""
     half = view.record(half_key(trade), Half)
     other = view.record(half_key(half.other), Half) if half is not None and half.other else None
     halves = {_speaker(view, one): one for one in (half, other) if one is not None}
@@ -89,7 +89,7 @@ def _institution(half: Half | None, role: Role) -> str:
 
 
 def _speaker(view: View, half: Half) -> str:
-    """The client that has said a half."""
+    """Return the name of the client that sent one side of a trade."""
     for statement in half.statements:
         for name in senders_of(view.connection, statement.source.raw):
             return name
@@ -97,14 +97,14 @@ def _speaker(view: View, half: Half) -> str:
 
 
 def _said(view: View, half: Half | None) -> tuple[tuple[Message, ...], int]:
-    """The messages in force of a half, and the place of the last one on the ledger."""
+    """Return one side's current messages, and the ledger position of the last one."""
     found = list(in_force(view, half)) if half is not None else []
     messages = tuple(message for _, together in found for message in together)
     return messages, max((position for position, _ in found), default=-1)
 
 
 def _has_likes(view: View, half: Half | None) -> bool:
-    """Whether other trades of the same client wait that nobody could tell from this one."""
+    """Return whether the same client has other unmatched trades indistinguishable from this one."""
     assert half is not None
     for key in economics_keys(half, block_of(half)):
         index = view.record(key, Index)

@@ -1,4 +1,4 @@
-"""What the counterparty says next about a trade. Pure: the same situation and turn give the same step."""
+"""The simulated counterparty's next step for a trade, as a pure function of situation and outcome."""
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
@@ -43,13 +43,12 @@ _WHY: Final = "practice: the other side refuses this one"
 
 @dataclass(frozen=True, slots=True)
 class Situation:
-    """How a trade stands for the counterparty.
+    """The facts about a trade from which the simulated counterparty chooses its next step.
 
-    role: of the counterparty. heard, said: the client's messages in force, and its own. answers_last: the
-    client has spoken since. has_likes: the client has other trades that look the same and wait, too.
-    status: as both sides were told; None where nothing was. awaited: there is more to be told. asked: the
-    client wants to change what is agreed. offers: what a person could do on the page. is_quiet: nothing has
-    come for a while.
+    role: the counterparty's. heard, said: the client's current messages, and its own. answers_last: the
+    client sent last. has_likes: the client has unmatched look-alike trades. status: as last reported, or
+    None. awaited: a result is pending. asked: the client requests a change to the agreed trade. offers: the
+    actions available on the page. is_quiet: nothing has arrived for a while.
     """
 
     trade: str
@@ -67,7 +66,7 @@ class Situation:
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """What is said next. said: each part as a whole. did: what that is, to go on with "so it is matched"."""
+    """The simulated counterparty's next messages. said: one tuple per submission. did: a description."""
 
     name: str
     said: tuple[tuple[Message, ...], ...]
@@ -81,9 +80,9 @@ def _step(name: str, messages: tuple[Message, ...], did: str) -> Step:
 def next_step(
     now: Situation, turn: Turn, taken: Collection[str], accounts: Sequence[FundAccount], *, consents: bool
 ) -> Step | None:
-    """What the counterparty says next; None where it is the client's turn, or all is said.
+    """Choose the simulated counterparty's next step; None if it must wait or has finished.
 
-    taken: the names of the steps so far. accounts: of the investor's funds. consents: to what is asked now.
+    taken: the names of earlier steps. accounts: the investor's funds. consents: accept a pending request.
     """
     if now.awaited:
         return None
@@ -108,16 +107,16 @@ def next_step(
 
 
 def is_new(taken: Collection[str]) -> bool:
-    """Whether nothing has been said about a trade yet."""
+    """Return whether these step names show that the counterparty has not yet answered the trade."""
     return not any(name.startswith(FIRST) for name in taken)
 
 
 def _first(
     now: Situation, turn: Turn, taken: Collection[str], accounts: Sequence[FundAccount]
 ) -> Step | None:
-    """The first word about a trade, once the client has said enough for it or nothing more comes.
+    """Build the first reply, once the client has sent enough or has gone quiet.
 
-    Where that was taken back, or the client's words are others by now, there is a first word again.
+    There is a new first reply if the earlier one was cancelled or the client's messages have changed.
     """
     heard = Heard(now.heard)
     if not heard.stating or heard.block is None or not (heard.is_whole or now.is_quiet):
@@ -152,7 +151,7 @@ def _first(
 
 
 def _off(heard: Heard) -> str:
-    """In words, what `one_unit_off` does."""
+    """Describe the change that `one_unit_off` makes."""
     first = same(heard)[0]
     unit, currency = least_amount(first.net.currency), first.net.currency
     word = "less" if first.commission.amount >= unit else "more"
@@ -161,7 +160,7 @@ def _off(heard: Heard) -> str:
 
 
 def _amount(value: Decimal, currency: str) -> str:
-    """One of a currency, or a part of it, in words."""
+    """Format one currency unit, or a fraction of it, for the user."""
     return "one yen" if currency == "JPY" else f"{value} {currency}"
 
 
@@ -180,7 +179,7 @@ def _refusing_block(saying: Saying) -> tuple[Message, ...]:
 
 
 def _refusing(saying: Saying) -> tuple[Message, ...]:
-    """What refuses the client's split or figures; nothing where it has named neither by themselves."""
+    """Build rejections of the client's allocations or confirmations; none if it sent neither separately."""
     of_role = AllocationInstruction if saying.role is Role.BROKER else Confirmation
     found = [one for one in saying.heard.stating if isinstance(one, of_role)][: MESSAGES_MAX - 1]
     parties: list[dict[str, Any]] = [
@@ -198,7 +197,7 @@ def _refusing(saying: Saying) -> tuple[Message, ...]:
 
 
 def _rest(now: Situation, turn: Turn) -> Step | None:
-    """The money, after the block alone: at the client's figures, or as its turn has it."""
+    """Build the amounts that follow a block sent alone: the client's, or as the outcome requires."""
     heard = Heard(now.heard)
     if not (heard.is_whole or (now.role is Role.BROKER and heard.allocations)):
         return None
@@ -211,7 +210,7 @@ def _rest(now: Situation, turn: Turn) -> Step | None:
 
 
 def _asking(now: Situation, turn: Turn) -> Step:
-    """A change of what is agreed."""
+    """Build a request to cancel or amend the agreed trade."""
     heard, own = Heard(now.heard), now.said[0].reference
     saying = Saying(now.role, heard, reference_of(now.trade, ASK))
     if turn is Turn.CANCELLED:
@@ -239,7 +238,7 @@ def _answering(now: Situation, *, consents: bool) -> Step | None:
 
 
 def _taking(now: Situation) -> Step | None:
-    """The client's figures, after it has corrected them to others than the counterparty's."""
+    """Accept the client's figures, after it has corrected them to values unlike the counterparty's."""
     offer = next(iter(now.offers), None)
     if offer is None:
         return None

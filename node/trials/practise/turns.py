@@ -1,4 +1,4 @@
-"""How the counterparty can answer a trade, in the order in which it does, and in words."""
+"""The outcomes that the simulated counterparty plays in rotation, with their descriptions."""
 
 from collections.abc import Mapping
 from enum import StrEnum
@@ -6,7 +6,7 @@ from typing import Final
 
 
 class Turn(StrEnum):
-    """What a client gets to see."""
+    """The outcome that the simulated counterparty plays for a trade, such as a match or a price break."""
 
     MATCHED = "matched"
     ONE_YEN_OFF = "one-yen-off"
@@ -28,10 +28,10 @@ COMING: Final[Mapping[Turn, str]] = {
     Turn.WITHDRAWN: "will lose its counterpart: the other side takes back what it has said",
     Turn.AMENDED: "will match, and then the other side asks to change it",
 }
-"""What becomes of a trade that is answered so: "the next trade …"."""
+"""The description of each outcome, completing the sentence "the next trade …"."""
 
 
 def after(turn: Turn) -> Turn:
-    """The turn behind this one; behind the last comes the first."""
+    """Return the practice outcome that follows `turn`, wrapping from the last to the first."""
     every = list(Turn)
     return every[(every.index(turn) + 1) % len(every)]
