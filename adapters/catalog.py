@@ -27,20 +27,20 @@ from adapters.formats.swift_mt.settings import SwiftMtSettings
 from adapters.formats.xml.layout import XmlLayout
 from adapters.formats.xml.settings import XmlSettings
 from adapters.formats.xml.sketch import sketch as xml_sketch
-from adapters.layout import LayoutRow
-from adapters.link import Link, LinkSettings, Refusals
+from adapters.layout import LayoutEntry
+from adapters.link import Link, LinkSettings, RejectionHandler
 from adapters.links.copies.settings import CopiesLinkSettings
-from adapters.links.fix.link import fix_link
+from adapters.links.fix.link import build_fix_link
 from adapters.links.fix.settings import FixLinkSettings
-from adapters.links.folder.link import folder_link
+from adapters.links.folder.link import build_folder_link
 from adapters.links.folder.settings import FolderLinkSettings
 from adapters.links.http.settings import HttpLinkSettings
-from adapters.links.mqtt.link import mqtt_link
+from adapters.links.mqtt.link import build_mqtt_link
 from adapters.links.mqtt.settings import MqttLinkSettings
 
 
 @dataclass(frozen=True, slots=True)
-class LinkRow:
+class LinkEntry:
     """Registry entry of one kind of link (transport).
 
     settings: the model of [link] in a client's file. make: builds one link for all its clients, from their
@@ -48,7 +48,7 @@ class LinkRow:
     """
 
     settings: type[LinkSettings]
-    make: Callable[[Mapping[str, Any], Path, Refusals], Link] | None
+    make: Callable[[Mapping[str, Any], Path, RejectionHandler], Link] | None
 
 
 FORMATS: dict[str, type[FormatSettings]] = {
@@ -62,18 +62,18 @@ FORMATS: dict[str, type[FormatSettings]] = {
     "xml": XmlSettings,
 }
 
-LAYOUTS: dict[str, LayoutRow] = {
-    "json": LayoutRow(JsonLayout, None, json_sketch),
-    "xml": LayoutRow(XmlLayout, None, xml_sketch),
-    "delimited": LayoutRow(DelimitedLayout, delimited_places, delimited_sketch),
-    "fixed_width": LayoutRow(FixedWidthLayout, fixed_width_places, fixed_width_sketch),
+LAYOUTS: dict[str, LayoutEntry] = {
+    "json": LayoutEntry(JsonLayout, None, json_sketch),
+    "xml": LayoutEntry(XmlLayout, None, xml_sketch),
+    "delimited": LayoutEntry(DelimitedLayout, delimited_places, delimited_sketch),
+    "fixed_width": LayoutEntry(FixedWidthLayout, fixed_width_places, fixed_width_sketch),
 }
 """The formats whose structure a mapping defines under [layout], in the order tried on a sample."""
 
-LINKS: dict[str, LinkRow] = {
-    "copies": LinkRow(CopiesLinkSettings, None),
-    "fix": LinkRow(FixLinkSettings, fix_link),
-    "folder": LinkRow(FolderLinkSettings, folder_link),
-    "http": LinkRow(HttpLinkSettings, None),
-    "mqtt": LinkRow(MqttLinkSettings, mqtt_link),
+LINKS: dict[str, LinkEntry] = {
+    "copies": LinkEntry(CopiesLinkSettings, None),
+    "fix": LinkEntry(FixLinkSettings, build_fix_link),
+    "folder": LinkEntry(FolderLinkSettings, build_folder_link),
+    "http": LinkEntry(HttpLinkSettings, None),
+    "mqtt": LinkEntry(MqttLinkSettings, build_mqtt_link),
 }

@@ -7,7 +7,7 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 from cryptography.x509 import Certificate, load_pem_x509_certificates
 
 from adapters.errors import YakujoError
-from adapters.unreadable import unreadable
+from adapters.file_errors import describe_read_error
 
 _DER = b"\x30"
 _PKCS_12 = b"\x02\x01\x03"  # its version, at its beginning
@@ -18,12 +18,12 @@ class CertificateError(YakujoError):
     """A certificate or key cannot be used; the text says what to do."""
 
 
-def certificates_in(path: Path) -> tuple[Certificate, ...]:
+def load_certificates(path: Path) -> tuple[Certificate, ...]:
     """Load all certificates in a PEM file. Raises CertificateError."""
     try:
         raw = path.read_bytes()
     except OSError as error:
-        raise CertificateError(unreadable(path, error)) from error
+        raise CertificateError(describe_read_error(path, error)) from error
     try:
         return tuple(load_pem_x509_certificates(raw))
     except ValueError as error:
@@ -31,7 +31,7 @@ def certificates_in(path: Path) -> tuple[Certificate, ...]:
         raise CertificateError(text) from error
 
 
-def key_of(path: Path, raw: bytes) -> Any:
+def parse_private_key(path: Path, raw: bytes) -> Any:
     """Parse `raw`, read from `path`, as an unencrypted PEM private key. Raises CertificateError."""
     try:
         return load_pem_private_key(raw, None)
@@ -55,20 +55,22 @@ def _remedy(path: Path, raw: bytes, wanted: str) -> str:
     return "write it again"
 
 
-def matching(certificate: Certificate, key: Any) -> bool:
+def is_key_pair(certificate: Certificate, key: Any) -> bool:
     """Return whether a private key belongs to a certificate."""
     return bool(key.public_key() == certificate.public_key())
 
 
-def fault_of_pair(certificate_file: Path, key_file: Path) -> str:
+def diagnose_key_pair(certificate_file: Path, key_file: Path) -> str:
     """Return why a TLS server cannot use a certificate file with a key file; empty if it can."""
     try:
-        own = certificates_in(certificate_file)[0]
-        key = key_of(key_file, key_file.read_bytes())
+        own = load_certificates(certificate_file)[0]
+        key = parse_private_key(key_file, key_file.read_bytes())
     except OSError as error:
-        return unreadable(key_file, error)
+        return describe_read_error(key_file, error)
     except CertificateError as error:
         return str(error)
     return (
-        "" if matching(own, key) else f"{key_file} does not fit {certificate_file}: put the right key there"
+        ""
+        if is_key_pair(own, key)
+        else f"{key_file} does not fit {certificate_file}: put the right key there"
     )

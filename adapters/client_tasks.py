@@ -35,12 +35,12 @@ class ClientTasks:
         """Run all clients' tasks until cancelled, or until one raises."""
         try:
             async with asyncio.TaskGroup() as self._group:
-                self.begin(list(self._tasks))
+                self.start(list(self._tasks))
                 await asyncio.Event().wait()
         finally:
             self._group = None
 
-    def begin(self, clients: Iterable[str]) -> None:
+    def start(self, clients: Iterable[str]) -> None:
         """Start a task for each of these clients, which must not have one yet."""
         for client in clients:
             name = f"{self._what} {client}"

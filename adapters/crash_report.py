@@ -13,10 +13,10 @@ from typing import Any
 
 from adapters.errors import YakujoError
 
-Tell = Callable[[BaseException], None]
+ErrorReporter = Callable[[BaseException], None]
 
 
-def kind_of(error: BaseException) -> str:
+def describe_error(error: BaseException) -> str:
     """Return an exception's type name, followed by its text if that cannot quote a client's data."""
     kind = type(error).__name__
     if isinstance(error, OSError) and error.strerror:
@@ -25,13 +25,13 @@ def kind_of(error: BaseException) -> str:
     return f"{kind}: {error}" if is_ours else kind
 
 
-def place_of(error: BaseException) -> str:
+def error_location(error: BaseException) -> str:
     """Return the file and line where an exception was raised, such as "rows.py:151"."""
     frames = traceback.extract_tb(error.__traceback__)
     return f"{Path(frames[-1].filename).name}:{frames[-1].lineno}" if frames else "nowhere"
 
 
-def trace_of(error: BaseException) -> str:
+def format_traceback(error: BaseException) -> str:
     """Format the traceback of an exception and its causes, root cause first, without client data."""
     return "\n".join(_traced(error, set()))
 
@@ -44,14 +44,14 @@ def _traced(error: BaseException, told: set[int]) -> Iterator[str]:
     if before is not None:
         yield from _traced(before, told)
         yield "which led to:"
-    yield "".join([*traceback.extract_tb(error.__traceback__).format(), kind_of(error)])
+    yield "".join([*traceback.extract_tb(error.__traceback__).format(), describe_error(error)])
     if isinstance(error, BaseExceptionGroup):
         for one in error.exceptions:
             yield "one of its errors:"
             yield from _traced(one, told)
 
 
-def tell_uncaught(tell: Tell) -> None:
+def install_exception_hooks(tell: ErrorReporter) -> None:
     """Pass uncaught exceptions of all threads to the callback `tell` instead of printing them."""
 
     def heard(_: object, error: BaseException | None, __: object) -> None:

@@ -12,10 +12,10 @@ from typing import Annotated, Final, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from adapters.format import Decoded, Fields
+from adapters.format import Fields, NativeMessage
 from canonical.problems import Problem, Rule
 
-AROUND: Final = ".."
+ENCLOSING: Final = ".."
 """The field name under which a message holds the enclosing part of its document."""
 TEXT: Final = "#"
 """The field name that holds the value of a list entry which is plain text."""
@@ -31,8 +31,8 @@ Place = tuple[str, ...]
 class DocumentLayout(BaseModel):
     """The location of the messages in one kind of JSON or XML document.
 
-    name: what a message is called in Decoded.message. messages: the place of the one message or of the list
-    of them; or a table of several, each with the name of its messages.
+    name: what a message is called in NativeMessage.message. messages: the place of the one message or of the
+    list of them; or a table of several, each with the name of its messages.
     encoding: of what goes out. What comes in may be in any.
     """
 
@@ -48,31 +48,31 @@ class DocumentLayout(BaseModel):
         named = {self.name: self.messages} if isinstance(self.messages, str) else self.messages
         return {tuple(filter(None, place.split("/"))): name for name, place in named.items()}
 
-    def place_of(self, message: str) -> Place:
+    def path_for(self, message: str) -> Place:
         """Return the path at which outgoing messages of this name are written."""
         return next(
             (place for place, name in self.places.items() if name == message), next(iter(self.places))
         )
 
-    def nothing_found(self) -> Decoded:
+    def reject_empty(self) -> NativeMessage:
         """Build the decoding result that rejects a document without messages."""
         places = ", ".join("/".join(place) for place in self.places)
         where = f" at {places}: put yours there" if places else ""
         text = f"There is no message{where}; if you have nothing to send, send no file."
         return self.refused(Rule.EMPTY, text)
 
-    def refused(self, rule: Rule, text: str, line: int | None = None, value: str = "") -> Decoded:
+    def refused(self, rule: Rule, text: str, line: int | None = None, value: str = "") -> NativeMessage:
         """Build the decoding result that rejects a whole document with one problem."""
         name = next(iter(self.places.values()))
         problem = Problem(field=WHOLE_FILE, value=value, rule=rule, text=text, line=line)
-        return Decoded(name, {}, (problem,))
+        return NativeMessage(name, {}, (problem,))
 
 
-def without_nothing_around(fields: Fields) -> Fields:
+def drop_empty_parent(fields: Fields) -> Fields:
     """Return a message's fields, without `..` if the enclosing document has no other content."""
-    around = fields.get(AROUND)
+    around = fields.get(ENCLOSING)
     while isinstance(around, dict):
-        if around.keys() - {AROUND}:
+        if around.keys() - {ENCLOSING}:
             return fields
-        around = around.get(AROUND)
-    return {name: value for name, value in fields.items() if name != AROUND}
+        around = around.get(ENCLOSING)
+    return {name: value for name, value in fields.items() if name != ENCLOSING}

@@ -3,14 +3,14 @@
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from adapters.document_layout import AROUND
-from adapters.format import Decoded, Fields
-from adapters.layout import Column, Sketch
+from adapters.document_layout import ENCLOSING
+from adapters.format import Fields, NativeMessage
+from adapters.layout import LayoutSketch, SampleColumn
 
 _FIELDS_MIN = 4  # of a trade: fewer are what stands around trades, or a part of one
 
 
-def sketched(decode: Callable[[str], Sequence[Decoded]]) -> Sketch | None:
+def sketch_document(decode: Callable[[str], Sequence[NativeMessage]]) -> LayoutSketch | None:
     """Infer a draft layout and field list from a JSON or XML sample; None if it is not usable.
 
     decode: decodes the sample with its messages at a given path; "" for the whole document.
@@ -26,14 +26,14 @@ def sketched(decode: Callable[[str], Sequence[Decoded]]) -> Sketch | None:
         for group, record in _records(fields, known):
             records.setdefault(group, []).append(record)
     found = tuple(
-        Column(at, _name(group, at), tuple(record.get(at, "") for record in own), group)
+        SampleColumn(at, _name(group, at), tuple(record.get(at, "") for record in own), group)
         for group, own in records.items()
         for at in dict.fromkeys(at for record in own for at in record)
     )
     if len(found) < _FIELDS_MIN:
         return None
     remark = "where the messages stand in the document" if place else "the whole document is one message"
-    return Sketch({"messages": place}, found, {"messages": remark})
+    return LayoutSketch({"messages": place}, found, {"messages": remark})
 
 
 def _name(group: str, at: str) -> str:
@@ -45,7 +45,7 @@ def _name(group: str, at: str) -> str:
 def _place_of_messages(fields: Fields) -> str:
     """The first part or list that has more to say than what stands around it; "" for none."""
     parts = {
-        name: value for name, value in fields.items() if name != AROUND and value and not _is_text(value)
+        name: value for name, value in fields.items() if name != ENCLOSING and value and not _is_text(value)
     }
     for name, value in parts.items():
         around = _size({other: each for other, each in fields.items() if other != name})
@@ -66,7 +66,7 @@ def _size(tree: Any) -> int:
     """How many texts a part has, those in its own lists left out."""
     if not isinstance(tree, dict):
         return isinstance(tree, str)
-    return sum(_size(value) for name, value in tree.items() if name != AROUND)
+    return sum(_size(value) for name, value in tree.items() if name != ENCLOSING)
 
 
 def _records(fields: Fields, known: frozenset[str] = frozenset()) -> Iterator[tuple[str, dict[str, str]]]:
@@ -89,7 +89,7 @@ def _gather(
     known: frozenset[str] = frozenset(),
 ) -> None:
     for name, value in tree.items():
-        if name in (AROUND, "@line", "#"):
+        if name in (ENCLOSING, "@line", "#"):
             continue
         if isinstance(value, str):
             own[holder + name] = value

@@ -9,12 +9,12 @@ import os
 from pathlib import Path
 
 
-def put_in_place(part: Path, path: Path) -> None:
+def replace_durably(part: Path, path: Path) -> None:
     """Atomically rename the written file `part` to `path`, syncing the file and its folders."""
     _sync(part, os.O_RDONLY)
     part.replace(path)
     for folder in {path.parent, part.parent}:
-        sync(folder)
+        sync_folder(folder)
 
 
 def make_folder(folder: Path) -> None:
@@ -22,10 +22,10 @@ def make_folder(folder: Path) -> None:
     missing = [each for each in (folder, *folder.parents) if not each.exists()]
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     for made in missing:
-        sync(made.parent)
+        sync_folder(made.parent)
 
 
-def sync(folder: Path) -> None:
+def sync_folder(folder: Path) -> None:
     """Fsync a folder's entries: without that, a power cut may undo a rename."""
     try:
         _sync(folder, os.O_RDONLY | os.O_DIRECTORY)

@@ -23,7 +23,7 @@ Value: TypeAlias = Union[str, "Fields", list["Fields"]]
 Fields: TypeAlias = dict[str, Value]
 
 
-class FieldsOfShape(dict[str, Value]):
+class ShapedFields(dict[str, Value]):
     """Decoded fields with a key for their structure. They must not be modified in place.
 
     shape: equal for messages with the same names, parts and lists and no empty text, whatever their values. A
@@ -46,7 +46,7 @@ class NetworkReceipt:
 
 
 @dataclass(frozen=True, slots=True)
-class Decoded:
+class NativeMessage:
     """One message in a client's own format: its type, its fields, and any decoding problems.
 
     message: "AS", "setr.027.001.05", or the name of a file layout; empty if unknown. fields: as far as they
@@ -77,11 +77,11 @@ class Decoded:
 class Format(Protocol):
     """A codec of one client's format, made once from its settings. Pure: no I/O after construction."""
 
-    def decode(self, raw: bytes) -> tuple[Decoded, ...]:
+    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode all messages in `raw`. Unreadable bytes give one message with problems."""
         ...
 
-    def encode(self, messages: Sequence[Decoded]) -> bytes:
+    def encode(self, messages: Sequence[NativeMessage]) -> bytes:
         """Encode `messages` in order. The caller passes only fields that the format supports."""
         ...
 
@@ -90,15 +90,15 @@ class Format(Protocol):
 class JoiningFormat(Format, Protocol):
     """A format that can merge encoded files without decoding them."""
 
-    def joined(self, files: Sequence[bytes]) -> bytes:
+    def merge(self, files: Sequence[bytes]) -> bytes:
         """Merge files produced by `encode` into one file with all their messages."""
         ...
 
 
-def joined(codec: Format, files: Sequence[bytes]) -> bytes:
+def merge_files(codec: Format, files: Sequence[bytes]) -> bytes:
     """Merge files written by `codec` into one file with all their messages."""
     if isinstance(codec, JoiningFormat):
-        return codec.joined(files)
+        return codec.merge(files)
     return codec.encode([message for raw in files for message in codec.decode(raw)])
 
 
@@ -152,7 +152,7 @@ class FormatSettings(BaseModel):
         """Return a codec that reads what the node has written, without the checks of a client's identity."""
         return self.codec(message, layout)
 
-    def read_as(self, message: str, agreed: Collection[str]) -> str:
+    def resolve_message_type(self, message: str, agreed: Collection[str]) -> str:
         """Return `message` if it is an agreed type, else its newest agreed version, if there is one."""
         name = message[: self.name_length]
         versions = (other for other in agreed if other[: self.name_length] == name)

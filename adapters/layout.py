@@ -12,7 +12,7 @@ from pydantic import BaseModel
 
 
 @dataclass(frozen=True, slots=True)
-class Column:
+class SampleColumn:
     """One field of a client's sample file, with the values found in it.
 
     place: its path in a mapping. name: its label, if any. values: one per record, empty ones too. group:
@@ -32,7 +32,7 @@ class Column:
 
 
 @dataclass(frozen=True, slots=True)
-class Sketch:
+class LayoutSketch:
     """A draft [layout] inferred from a client's sample file.
 
     layout: the settings, without `name`; an empty `required` is still to be filled. remarks: review hints, by
@@ -41,19 +41,19 @@ class Sketch:
     """
 
     layout: dict[str, Any]
-    columns: tuple[Column, ...]
+    columns: tuple[SampleColumn, ...]
     remarks: Mapping[str, str] = field(default_factory=dict)
     groups: bool = False
     notes: tuple[str, ...] = ()
     doubts: tuple[str, ...] = ()
 
 
-Described = Sequence[Mapping[str, str]]
+FieldSpecification = Sequence[Mapping[str, str]]
 """A client's specification of its fields: one row per field, keyed by column name."""
 
 
 @dataclass(frozen=True, slots=True)
-class NativePlaces:
+class LayoutFields:
     """The field names that a layout defines: at message level, and inside the entries of `rows`."""
 
     outside: frozenset[str]
@@ -61,7 +61,7 @@ class NativePlaces:
 
 
 @dataclass(frozen=True, slots=True)
-class LayoutRow:
+class LayoutEntry:
     """Registry entry of a format whose file structure is configurable. model: the schema of [layout].
 
     places: lists a layout's fields; None if any name may occur. sketch: infers a layout from a sample and an
@@ -69,5 +69,5 @@ class LayoutRow:
     """
 
     model: type[BaseModel]
-    places: Callable[[Any], NativePlaces] | None
-    sketch: Callable[[bytes, Described], Sketch | None]
+    places: Callable[[Any], LayoutFields] | None
+    sketch: Callable[[bytes, FieldSpecification], LayoutSketch | None]

@@ -52,7 +52,7 @@ class Delivery:
 Receive = Callable[[Arrival], Awaitable[None]]
 
 
-class Changeable(Protocol):
+class Reconfigurable(Protocol):
     """A link or server whose set of clients can change while it runs.
 
     Call `prepare`, `release` and `change` in this order. To abandon a change after `prepare`, call that again
@@ -76,7 +76,7 @@ class Changeable(Protocol):
         del clients
 
 
-class Link(Changeable, Protocol):
+class Link(Reconfigurable, Protocol):
     """A transport, such as FIX, MQTT or folders, that moves bytes to and from its clients."""
 
     async def run(self, receive: Receive) -> None:
@@ -84,15 +84,18 @@ class Link(Changeable, Protocol):
         ...
 
     async def send(self, delivery: Delivery) -> None:
-        """Hand `delivery` over durably. Raises ClientAwayError where the client cannot be reached now."""
+        """Hand `delivery` over durably.
+
+        Raises ClientUnreachableError where the client cannot be reached now.
+        """
         ...
 
 
 @runtime_checkable
-class LotLink(Link, Protocol):
+class BatchLink(Link, Protocol):
     """A link that can send a batch of deliveries with a single disk sync."""
 
-    async def send_lot(self, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:
+    async def send_batch(self, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:
         """Send a batch of deliveries to one client, in order. Raises as `send` does.
 
         taken: called for each accepted delivery. None is accepted after one has failed.
@@ -104,7 +107,7 @@ class LotLink(Link, Protocol):
 class CollectingLink(Link, Protocol):
     """A link that can hold back the answers to one incoming file and send them together."""
 
-    def collects(self, client: str) -> float | None:
+    def collection_seconds(self, client: str) -> float | None:
         """Return the longest time that an answer waits for others; None if each is sent at once."""
         ...
 
@@ -149,7 +152,7 @@ class RefusedLogon(BaseModel):
 
 
 @runtime_checkable
-class WatchedLink(Link, Protocol):
+class MonitoredLink(Link, Protocol):
     """A link that reports the faults which keep its clients from being served."""
 
     def faults(self) -> Mapping[str, str]:
@@ -158,16 +161,16 @@ class WatchedLink(Link, Protocol):
 
 
 @runtime_checkable
-class AlertLink(WatchedLink, Protocol):
+class AlertLink(MonitoredLink, Protocol):
     """A link with urgent faults, which must be reported without waiting for the next regular check."""
 
-    def has_news(self) -> bool:
+    def has_new_faults(self) -> bool:
         """Return whether there is an urgent fault that `faults` has not returned yet."""
         ...
 
 
 @runtime_checkable
-class SessionLink(WatchedLink, Protocol):
+class SessionLink(MonitoredLink, Protocol):
     """A link with long-lived client sessions, which operators can inspect and control."""
 
     @property
@@ -184,20 +187,20 @@ class SessionLink(WatchedLink, Protocol):
         ...
 
     async def order(self, client: str, word: str, number: int) -> str:
-        """Run the operator's command `word` on a session; return its result. Raises CommandFailedError."""
+        """Run the operator's command `word` on a session; return its result. Raises SessionCommandError."""
         ...
 
 
-class CommandFailedError(Exception):
+class SessionCommandError(Exception):
     """An operator's command on a client session failed; the message gives the reason."""
 
 
-class ClientAwayError(Exception):
+class ClientUnreachableError(Exception):
     """The client is not reachable now; the delivery stays queued and is tried again."""
 
 
 @dataclass(frozen=True, slots=True)
-class Oversized:
+class OversizedInput:
     """A file or message that a link rejected unread for its size. size, size_max: in bytes.
 
     origin: unchanged if the rejection is requested again after a crash. kept_as: the file name under which
@@ -228,18 +231,18 @@ class LargeFile:
     check: Callable[[], None]
 
 
-class Refusals(Protocol):
+class RejectionHandler(Protocol):
     """Callbacks through which a link hands rejected or very large input to the node. All are durable."""
 
-    async def refused_by_engine(self, client: str, raw: bytes, reject: bytes) -> None:
+    async def record_engine_reject(self, client: str, raw: bytes, reject: bytes) -> None:
         """Store a message that the transport's engine rejected, with the engine's reject message."""
         ...
 
-    async def refused_unread(self, oversized: Oversized) -> None:
+    async def reject_oversized(self, oversized: OversizedInput) -> None:
         """Send a rejection of oversized input in the client's format, once per origin."""
         ...
 
-    async def taken_in_sections(self, large: LargeFile) -> bool:
+    async def ingest_in_sections(self, large: LargeFile) -> bool:
         """Ingest a large file in sections; return False if it must be passed whole or rejected.
 
         After a crash the same file is passed again, and reading resumes. Raises what `check` raises.
@@ -268,7 +271,7 @@ class LinkSettings(BaseModel):
     kind: str
 
     @property
-    def of_format(self) -> Mapping[str, Any]:
+    def format_overrides(self) -> Mapping[str, Any]:
         """The format settings that the link dictates, such as a FIX session's version."""
         return {}
 
@@ -283,17 +286,17 @@ class LinkSettings(BaseModel):
         return ""
 
     @property
-    def names_nothing(self) -> str:
+    def pattern_warning(self) -> str:
         """A warning, with its remedy, if a file name pattern can match no file; else empty."""
         return ""
 
     @property
-    def exposed(self) -> str:
+    def exposure_warning(self) -> str:
         """A warning, with its remedy, if strangers could impersonate the client; else empty."""
         return ""
 
     @property
-    def files_kept(self) -> tuple[Path, ...]:
+    def startup_files(self) -> tuple[Path, ...]:
         """The files, such as certificates, that are read once when the client's connection starts."""
         return ()
 
@@ -312,6 +315,6 @@ class LinkSettings(BaseModel):
         return False
 
     @property
-    def listens(self) -> tuple[str, int] | None:
+    def listen_address(self) -> tuple[str, int] | None:
         """The host and port on which the node listens for the client; None if it does not listen."""
         return None

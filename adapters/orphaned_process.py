@@ -14,13 +14,13 @@ _POLL_SECONDS = 0.05
 log = structlog.get_logger(__name__)
 
 
-async def end_orphan(pid_file: Path, argument: str, seconds: float) -> None:
+async def stop_orphan(pid_file: Path, argument: str, seconds: float) -> None:
     """Stop the process named in `pid_file`, but only if its command line contains `argument`.
 
     seconds: the grace period between SIGTERM and SIGKILL.
     """
     pid = _pid_in(pid_file)
-    if pid is None or not outlives(pid_file, argument):
+    if pid is None or not is_orphan_running(pid_file, argument):
         return
     log.warning("ending a process that outlived its daemon", pid=pid)
     for number, wait in ((signal.SIGTERM, seconds), (signal.SIGKILL, seconds)):
@@ -30,7 +30,7 @@ async def end_orphan(pid_file: Path, argument: str, seconds: float) -> None:
             return
 
 
-def outlives(pid_file: Path, argument: str) -> bool:
+def is_orphan_running(pid_file: Path, argument: str) -> bool:
     """Return whether the process in `pid_file` still runs, with `argument` on its command line."""
     pid = _pid_in(pid_file)
     return pid is not None and argument in _command_line(pid)

@@ -1,6 +1,6 @@
 """Reads the secrets that settings refer to: passphrases, PINs, passwords, the cluster secret.
 
-    passphrase_in(source)     secret_text_in(source)
+    read_secret(source)     read_secret_text(source)
 
 A source is a file that nobody else can read, or `credential:NAME`: what systemd put into
 $CREDENTIALS_DIRECTORY/NAME for this service (systemd.exec(5), LoadCredentialEncrypted=).
@@ -16,7 +16,7 @@ import stat
 from pathlib import Path
 
 from adapters.errors import YakujoError
-from adapters.unreadable import another_owner, unreadable
+from adapters.file_errors import describe_read_error, describe_wrong_owner
 
 CREDENTIAL = "credential:"
 _DIRECTORY_VARIABLE = "CREDENTIALS_DIRECTORY"
@@ -40,7 +40,7 @@ def is_credential(source: Path | str) -> bool:
     return str(source).startswith(CREDENTIAL)
 
 
-def passphrase_in(source: Path | str | None) -> bytes | None:
+def read_secret(source: Path | str | None) -> bytes | None:
     """Read a secret from a file or credential, without line end; None for None. Raises SecretFileError."""
     if source is None:
         return None
@@ -51,9 +51,9 @@ def passphrase_in(source: Path | str | None) -> bytes | None:
     return secret
 
 
-def secret_text_in(source: Path | str) -> str:
+def read_secret_text(source: Path | str) -> str:
     """Read a secret, such as a PIN, as UTF-8 text without its line end. Raises SecretFileError."""
-    raw = passphrase_in(source)
+    raw = read_secret(source)
     assert raw is not None, "only None gives None"
     try:
         return raw.decode()
@@ -61,7 +61,7 @@ def secret_text_in(source: Path | str) -> str:
         raise SecretFileError(f"{source} is not UTF-8 text: write it again") from error
 
 
-def exposure(path: Path) -> str:
+def check_key_exposure(path: Path) -> str:
     """Return a warning and remedy if all local users can read or replace a key file; else empty.
 
     Another owner or group access is allowed: certificate renewal programs store server keys that way.
@@ -99,14 +99,14 @@ def _content(path: Path) -> bytes:
     except FileNotFoundError as error:
         raise SecretMissingError(f"there is no {path}: make it, or correct the settings") from error
     except OSError as error:
-        raise SecretFileError(unreadable(path, error)) from error
+        raise SecretFileError(describe_read_error(path, error)) from error
 
 
 def _check_private(path: Path, status: os.stat_result) -> None:
     if _is_from_systemd(path):
         return
     if status.st_uid != os.geteuid():
-        raise SecretExposedError(another_owner(path))
+        raise SecretExposedError(describe_wrong_owner(path))
     if stat.S_IMODE(status.st_mode) & 0o077:
         raise SecretExposedError(f"{path} is open to others: `chmod 600 {path}`, and consider a new secret")
 

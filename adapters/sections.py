@@ -1,8 +1,8 @@
 """Splits a very large file into sections that are read one by one, in constant memory.
 
     survey = codec.survey(file)                the whole file looked over, and where it may be cut
-    raw = packed(section, file, digest)        what is stored of a section, which can be read alone
-    opened(raw) -> (section, its bytes)        (None, raw) where it is none
+    raw = pack_section(section, file, digest)        what is stored of a section, which can be read alone
+    unpack_section(raw) -> (section, its bytes)        (None, raw) where it is none
 
 Only formats whose rows stand by themselves have sections (`SectionedFormat`). Messages of a section say what
 they say in the whole file, and are known by the same names: by the file's digest and their number in it.
@@ -15,7 +15,7 @@ from typing import Any, BinaryIO, Final, Protocol, TypeAlias, runtime_checkable
 
 from pydantic import BaseModel, ConfigDict, NonNegativeInt, ValidationError
 
-from adapters.format import Decoded, Format
+from adapters.format import Format, NativeMessage
 from canonical.problems import Problem, Rule
 
 SECTION_BYTES: Final = 250_000
@@ -31,7 +31,7 @@ _BUCKETS: Final = 64
 _MARK: Final = b"\0yakujo section\n"
 
 
-class Section(BaseModel):
+class FileSection(BaseModel):
     """The position of one independently readable section in a large file. file: the file's digest.
 
     start, end: byte offsets. line: lines before it. first: index of its first message in the file, from 0.
@@ -55,14 +55,14 @@ Place: TypeAlias = tuple[int, int]
 
 
 @dataclass(frozen=True, slots=True)
-class Survey:
+class FileSurvey:
     """The result of scanning a large file for section boundaries.
 
     sections: empty if the file must be read whole. problems: errors that reject the whole file.
     """
 
     rows: int = 0
-    sections: tuple[Section, ...] = ()
+    sections: tuple[FileSection, ...] = ()
     problems: tuple[Problem, ...] = ()
 
 
@@ -70,16 +70,16 @@ class Survey:
 class SectionedFormat(Format, Protocol):
     """A format that can read a file a section at a time."""
 
-    def survey(self, file: BinaryIO) -> Survey:
+    def survey(self, file: BinaryIO) -> FileSurvey:
         """Scan a whole file for section boundaries, in little memory. Raises only I/O errors."""
         ...
 
-    def decode_section(self, section: Section, raw: bytes) -> tuple[Decoded, ...]:
+    def decode_section(self, section: FileSection, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode the messages of one section, exactly as `decode` would within the whole file."""
         ...
 
 
-class Keys:
+class MessageKeyHashes:
     """The 8-byte hashes of a file's message keys, to detect a message whose rows are not adjacent."""
 
     def __init__(self) -> None:
@@ -90,27 +90,27 @@ class Keys:
         number = hash(key)
         self._seen[number % _BUCKETS].append(number)
 
-    def are_different(self) -> bool:
+    def are_unique(self) -> bool:
         """Return whether no key was added twice, which means that each message's rows are adjacent."""
         return all(len(set(bucket)) == len(bucket) for bucket in self._seen)
 
 
-def cut(
+def split_into_sections(
     rows: Iterable[tuple[bool, Place]], end: Callable[[], int], known: dict[str, Any]
-) -> tuple[Section, ...]:
+) -> tuple[FileSection, ...]:
     """Split a file's rows into sections at message boundaries; no rows give no sections.
 
     rows: for each row, whether it begins a message, and its position. end: returns the byte offset after the
-    last row. known: see Section.
+    last row. known: see FileSection.
     """
-    found: list[Section] = []
+    found: list[FileSection] = []
     begun: tuple[Place, int, int] | None = None  # where the open section began: its place, message and row
     messages = count = 0
 
     def close(last: int) -> None:
         assert begun is not None
         (start, line), first, before = begun
-        section = Section(
+        section = FileSection(
             start=start,
             end=last,
             line=line,
@@ -134,14 +134,14 @@ def cut(
     return tuple(found)
 
 
-def packed(section: Section, file: BinaryIO, digest: str) -> bytes:
+def pack_section(section: FileSection, file: BinaryIO, digest: str) -> bytes:
     """Serialize a file section for storage: a header, then its bytes. digest: of the whole file."""
     file.seek(section.start)
     raw = file.read(section.end - section.start)
     return _MARK + section.model_copy(update={"file": digest}).model_dump_json().encode() + b"\n" + raw
 
 
-def opened(raw: bytes) -> tuple[Section | None, bytes]:
+def unpack_section(raw: bytes) -> tuple[FileSection | None, bytes]:
     """Split a stored section into its header and its bytes; return (None, raw) for other data.
 
     A client that forges such bytes gains nothing over sending the corresponding file.
@@ -150,6 +150,6 @@ def opened(raw: bytes) -> tuple[Section | None, bytes]:
         return None, raw
     head, _, body = raw.removeprefix(_MARK).partition(b"\n")
     try:
-        return Section.model_validate_json(head), body
+        return FileSection.model_validate_json(head), body
     except ValidationError:
         return None, raw

@@ -1,6 +1,6 @@
 """Validators for text settings, whose error messages show a correct example.
 
-Topic = Annotated[str, like(r"[^+#]+", "write a topic without + and #, such as yakujo/in")]
+Topic = Annotated[str, pattern_validator(r"[^+#]+", "write a topic without + and #, such as yakujo/in")]
 """
 
 import re
@@ -9,7 +9,7 @@ from ipaddress import ip_address
 from pydantic import AfterValidator
 
 
-def like(pattern: str, remedy: str) -> AfterValidator:
+def pattern_validator(pattern: str, remedy: str) -> AfterValidator:
     """Build a pydantic validator that requires a full match of `pattern`, or fails with `remedy`."""
 
     def checked(text: str) -> str:
@@ -20,7 +20,7 @@ def like(pattern: str, remedy: str) -> AfterValidator:
     return AfterValidator(checked)
 
 
-HOST = like(
+HOST = pattern_validator(
     r"[^\s/:@]*|\[?[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*:[^\s/@]*",
     "write a name or an address alone, such as broker.example: the port is a setting of its own",
 )

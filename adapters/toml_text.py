@@ -6,7 +6,7 @@ import unicodedata
 from collections.abc import Callable
 from typing import Any, NoReturn
 
-from adapters.characters import text_of
+from adapters.charsets import decode_text
 
 DEPTH_MAX = 64
 
@@ -25,9 +25,10 @@ _IN_BRACES = {"Invalid initial character": "all in braces is in one line, withou
 _QUOTES = dict.fromkeys("“”„‟＂", '"') | dict.fromkeys("‘’‚‛＇", "'")
 
 
-def toml_of(raw: bytes, parse_float: Callable[[str], Any] = float) -> dict[str, Any]:
+def parse_toml(raw: bytes, parse_float: Callable[[str], Any] = float) -> dict[str, Any]:
     """Parse a TOML file's bytes. Raises ValueError with the position and a suggested correction."""
-    text = text_of(raw).replace("\r\n", "\n").removesuffix("\n") + "\n"  # a fault at the end has a line too
+    # a fault at the end has a line too
+    text = decode_text(raw).replace("\r\n", "\n").removesuffix("\n") + "\n"
     try:
         table = tomllib.loads(text, parse_float=parse_float)
     except tomllib.TOMLDecodeError as error:

@@ -4,7 +4,7 @@ import re
 
 from lxml import etree
 
-from adapters.characters import UndecodableError, as_utf_8
+from adapters.charsets import UndecodableError, xml_to_utf_8
 from canonical.problems import Problem, Rule
 
 BYTES_MAX = 20_000_000
@@ -22,7 +22,7 @@ _SEVERAL_ROOTS = {etree.ErrorTypes.ERR_DOCUMENT_END, etree.ErrorTypes.ERR_RESERV
 _BAD_CHARACTERS = {etree.ErrorTypes.ERR_INVALID_CHAR, etree.ErrorTypes.ERR_INVALID_ENCODING}
 
 
-def parsed(raw: bytes, bytes_max: int = BYTES_MAX, *, verbatim: bool = False) -> etree._Element | Problem:
+def parse_xml(raw: bytes, bytes_max: int = BYTES_MAX, *, verbatim: bool = False) -> etree._Element | Problem:
     """Parse XML and return its root, or the Problem that rejects it. Loads no external resource.
 
     verbatim: keep the white space and comments between elements, which signatures cover.
@@ -32,7 +32,7 @@ def parsed(raw: bytes, bytes_max: int = BYTES_MAX, *, verbatim: bool = False) ->
     if not raw or raw.isspace():
         return _refusal(Rule.EMPTY, "the file is empty: send it again")
     try:
-        plain = as_utf_8(raw).rstrip(b"\0\x1a\r\n")  # what old systems fill a file up with
+        plain = xml_to_utf_8(raw).rstrip(b"\0\x1a\r\n")  # what old systems fill a file up with
     except UndecodableError as error:
         return _refusal(Rule.UNDECODABLE, str(error), line=error.line)
     if plain.count(b"<") - plain.count(b"</") > TAGS_MAX:

@@ -19,7 +19,7 @@ from typer.core import TyperArgument
 from typer.main import get_command
 
 from node.commands import put_together
-from node.commands.first_screen import COMMANDS, LISTED
+from node.commands.command_list import COMMANDS, LISTED
 
 PAGE = Path(__file__).parent.parent / "docs" / "operators" / "commands.md"
 HEAD = """\

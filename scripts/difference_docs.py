@@ -277,7 +277,7 @@ PHRASES: dict[str, tuple[str, Examples]] = {
 """By heading: the field, and for each way to compute it an example, and what to check; empty: as above."""
 
 
-def page() -> str:
+def render_page() -> str:
     """Render docs/read-a-difference.md as Markdown."""
     [worked, *_] = _causes("worked_trade")
     statuses = "\n".join(_row(f"`{status}`", _WORDS[status], *ACTS[status]) for status in AnswerStatus)
@@ -303,11 +303,13 @@ def _tables() -> Iterator[str]:
         to_check = ""
         for (aspect, value), (example, check) in examples.items():
             to_check = check or to_check
-            yield _row(*phrases(field, Choice(agreed=False, aspect=aspect, value=value)), example, to_check)
+            yield _row(
+                *render_phrases(field, Choice(agreed=False, aspect=aspect, value=value)), example, to_check
+            )
         yield ""
 
 
-def phrases(field: str, choice: Choice) -> tuple[str, str]:
+def render_phrases(field: str, choice: Choice) -> tuple[str, str]:
     """Return the English and Japanese phrases for a side that computes a field by this convention."""
     cause = Cause(
         kind=Kind.EXPLAINED,
@@ -335,4 +337,4 @@ def _words_of_answers() -> dict[str, str]:
 _WORDS = _words_of_answers()
 
 if __name__ == "__main__":
-    PAGE.write_text(page(), encoding="utf-8")
+    PAGE.write_text(render_page(), encoding="utf-8")

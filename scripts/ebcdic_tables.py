@@ -16,7 +16,7 @@ PAGES = ("930", "939")
 NONE = "\ufffd"
 
 
-def characters(page: str, codes: list[bytes]) -> str:
+def decode_codes(page: str, codes: list[bytes]) -> str:
     """Decode each byte sequence in an EBCDIC code page, using `iconv`."""
     return "".join(_character(page, code) for code in codes)
 
@@ -27,14 +27,14 @@ def _character(page: str, code: bytes) -> str:
     return done.stdout.decode() if done.returncode == 0 else NONE
 
 
-def lines() -> Iterator[str]:
+def render_lines() -> Iterator[str]:
     """Yield the lines of ebcdic.txt."""
     for page in PAGES:
-        yield f"{page} {characters(page, [bytes([code]) for code in range(0x40, 0xFF)])}"
+        yield f"{page} {decode_codes(page, [bytes([code]) for code in range(0x40, 0xFF)])}"
     for first in range(0x41, 0x69):
         codes = [bytes([0x0E, first, second, 0x0F]) for second in range(0x41, 0xFF)]
-        yield f"{first:02X} {characters(PAGES[0], codes)}"
+        yield f"{first:02X} {decode_codes(PAGES[0], codes)}"
 
 
 if __name__ == "__main__":
-    FILE.write_text("".join(f"{line}\n" for line in lines()), encoding="utf-8")
+    FILE.write_text("".join(f"{line}\n" for line in render_lines()), encoding="utf-8")

@@ -36,75 +36,75 @@ def main() -> None:
     options = parser.parse_args()
     for message in options.messages:
         schema = etree.parse(options.directory / f"{message}.xsd").getroot()
-        (options.to / f"{message}.json").write_text(rendered(table_of(schema)), encoding="utf-8")
+        (options.to / f"{message}.json").write_text(render_table(convert_schema(schema)), encoding="utf-8")
 
 
-def table_of(schema: etree._Element) -> dict[str, Any]:
+def convert_schema(schema: etree._Element) -> dict[str, Any]:
     """Convert a schema to a table of its root, parts (complex types) and texts (simple types)."""
     [root] = schema.findall(f"{XS}element")
-    parts = {name_of(node): part_of(node) for node in schema.findall(f"{XS}complexType")}
-    texts = {name_of(node): text_of(node) for node in schema.findall(f"{XS}simpleType")}
-    return {"root": f"{name_of(root)} {root.attrib['type']}", "parts": parts, "texts": texts}
+    parts = {get_name(node): convert_complex_type(node) for node in schema.findall(f"{XS}complexType")}
+    texts = {get_name(node): convert_simple_type(node) for node in schema.findall(f"{XS}simpleType")}
+    return {"root": f"{get_name(root)} {root.attrib['type']}", "parts": parts, "texts": texts}
 
 
-def part_of(node: etree._Element) -> dict[str, Any]:
+def convert_complex_type(node: etree._Element) -> dict[str, Any]:
     """Convert a complex type: a sequence, a choice, any content, or a text with attributes."""
     [body] = node
-    kind = local(body)
+    kind = get_local_name(body)
     if kind == "simpleContent":
         [extension] = body
-        attributes = {name_of(a): required(a) for a in extension}
+        attributes = {get_name(a): get_attribute_type(a) for a in extension}
         return {"text": extension.attrib["base"], "attributes": attributes}
     if kind not in ("sequence", "choice") or body.attrib:
-        raise ValueError(f"{name_of(node)}: {kind} with {dict(body.attrib)} is not understood")
-    if [local(child) for child in body] == ["any"]:
+        raise ValueError(f"{get_name(node)}: {kind} with {dict(body.attrib)} is not understood")
+    if [get_local_name(child) for child in body] == ["any"]:
         return {"any": body[0].attrib["namespace"]}
-    return {kind: [element_of(child) for child in body]}
+    return {kind: [format_element(child) for child in body]}
 
 
-def element_of(node: etree._Element) -> str:
+def format_element(node: etree._Element) -> str:
     """Format an element as "name type min..max", with * for unbounded."""
-    if local(node) != "element" or set(node.attrib) - {"name", "type", "minOccurs", "maxOccurs"}:
-        raise ValueError(f"{local(node)} with {dict(node.attrib)} is not understood")
+    if get_local_name(node) != "element" or set(node.attrib) - {"name", "type", "minOccurs", "maxOccurs"}:
+        raise ValueError(f"{get_local_name(node)} with {dict(node.attrib)} is not understood")
     most = node.attrib.get("maxOccurs", "1").replace("unbounded", "*")
-    return f"{name_of(node)} {node.attrib['type']} {node.attrib.get('minOccurs', '1')}..{most}"
+    return f"{get_name(node)} {node.attrib['type']} {node.attrib.get('minOccurs', '1')}..{most}"
 
 
-def text_of(node: etree._Element) -> dict[str, Any]:
+def convert_simple_type(node: etree._Element) -> dict[str, Any]:
     """Convert a simple type to its base and facets."""
     [restriction] = node
     text: dict[str, Any] = {"base": restriction.attrib["base"].removeprefix("xs:")}
     for facet in restriction:
-        kind, value = local(facet), facet.attrib["value"]
+        kind, value = get_local_name(facet), facet.attrib["value"]
         if kind == "enumeration":
             text.setdefault("codes", []).append(value)
         elif kind == "length":
             text |= {"length_min": int(value), "length_max": int(value)}
         elif FACETS[kind] in text:
-            raise ValueError(f"{name_of(node)}: two facets {kind} are not understood")
+            raise ValueError(f"{get_name(node)}: two facets {kind} are not understood")
         else:
             text[FACETS[kind]] = int(value) if kind in NUMBERS else value
     return text
 
 
-def required(node: etree._Element) -> str:
+def get_attribute_type(node: etree._Element) -> str:
     """Return an attribute's type. Raises ValueError unless the attribute is required."""
-    if local(node) != "attribute" or node.attrib.get("use") != "required":
-        raise ValueError(f"{local(node)} with {dict(node.attrib)} is not understood")
+    if get_local_name(node) != "attribute" or node.attrib.get("use") != "required":
+        raise ValueError(f"{get_local_name(node)} with {dict(node.attrib)} is not understood")
     return node.attrib["type"]
 
 
-def name_of(node: etree._Element) -> str:
+def get_name(node: etree._Element) -> str:
     """The name attribute of a schema node."""
     return node.attrib["name"]
 
 
-def local(node: etree._Element) -> str:
+def get_local_name(node: etree._Element) -> str:
     """The name of a schema node's own element without its namespace."""
     return etree.QName(node).localname
 
 
-def rendered(table: dict[str, Any]) -> str:
+def render_table(table: dict[str, Any]) -> str:
     """Render the table as JSON with one type per line, which keeps diffs readable."""
     sections = [f'"root": {json.dumps(table["root"])}']
     for section in ("parts", "texts"):

@@ -22,7 +22,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from node.trials.ports import first_port_of_node
+from node.trials.ports import claim_node_ports
 
 ROOT = Path(__file__).parent.parent
 KEPT = ROOT / "tests" / "released"
@@ -50,7 +50,7 @@ def main() -> None:
         )
     with TemporaryDirectory() as temporary:
         release = Release(_code(commit, Path(temporary) / commit), Path(temporary) / "node")
-        release.live()
+        release.run_scenario()
         kept.mkdir(exist_ok=True)
         for command in ("trades", "stats"):
             (kept / f"{command}.json").write_text(release.yakujo(command, "--json"), encoding="utf-8")
@@ -73,10 +73,10 @@ class Release:
             sys.exit(f"yakujo {' '.join(arguments)}: {done.stderr}")
         return done.stdout
 
-    def live(self) -> None:
+    def run_scenario(self) -> None:
         """Create the node, confirm trades, stop it, and leave a proposal queued for its next start."""
         print(f"yakujo init, with the code of {self.code.name}")
-        self.yakujo("init", "--port", str(first_port_of_node()))
+        self.yakujo("init", "--port", str(claim_node_ports()))
         investor = self.code / "conf" / "clients" / "manager-iso20022.toml"
         (self.folder / "clients" / investor.name).write_bytes(investor.read_bytes())
         with self._running():

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from adapters.catalog import FORMATS, LAYOUTS
-from adapters.mapping.check import places_in
+from adapters.mapping.check import list_model_paths
 from adapters.mapping.converters import CONVERTERS
 from adapters.mapping.rules import MappingFile
 from canonical.answer import Answer
@@ -39,14 +39,14 @@ EXTENDING = {"extends": "string", "leaves_out": "array"}
 Schema = dict[str, Any]
 
 
-def mapping_schema() -> Schema:
+def build_mapping_schema() -> Schema:
     """Build the JSON Schema of a mapping file."""
     found = MappingFile.model_json_schema()
     definitions: Schema = found.pop("$defs")
     models = {**definitions, "MappingFile": found}
     for name, schema in models.items():
         if "properties" in schema:
-            _describe(schema, meanings()[name])
+            _describe(schema, load_descriptions()[name])
     field = definitions["FieldRule"]["properties"]
     several = {"type": ["string", "array"], "items": {"type": "string"}}
     for rule, name in ((field, "at"), (field, "to"), (definitions["CurrencyRule"]["properties"], "at")):
@@ -58,7 +58,11 @@ def mapping_schema() -> Schema:
     found["properties"]["format"]["enum"] = [kind for kind, row in FORMATS.items() if not row.unmapped]
     for name, kind in EXTENDING.items():
         items = {"items": {"type": "string"}} if kind == "array" else {}
-        found["properties"][name] = {"type": kind, **items, "description": meanings()["MappingFile"][name]}
+        found["properties"][name] = {
+            "type": kind,
+            **items,
+            "description": load_descriptions()["MappingFile"][name],
+        }
     definitions["GroupRule"]["properties"]["leaves_out"] = found["properties"]["leaves_out"]
     found |= _layouts(definitions, found["properties"]["layout"])
     for schema in (found, *definitions.values()):
@@ -70,7 +74,7 @@ def mapping_schema() -> Schema:
     return {**head, **{name: value for name, value in found.items() if name != "title"}, "$defs": definitions}
 
 
-def meanings() -> dict[str, dict[str, str]]:
+def load_descriptions() -> dict[str, dict[str, str]]:
     """Read each setting's description from the mapping reference, by model and name."""
     found: dict[str, dict[str, str]] = {name: {} for name in HEADINGS.values()}
     for section in re.split(r"^##+ ", PAGE.read_text(encoding="utf-8"), flags=re.MULTILINE):
@@ -104,7 +108,7 @@ def _describe_parts(definitions: Schema, schema: Schema) -> None:
 def _places() -> list[str]:
     """The canonical places, for completion; in a group they count from its entries."""
     roots = [*(model for kind, model in CLASSES.items() if kind not in NODE_KINDS), Answer]
-    return sorted({place for root in roots for place in places_in(root)})
+    return sorted({place for root in roots for place in list_model_paths(root)})
 
 
 def _layouts(definitions: Schema, shown: Schema) -> Schema:
@@ -173,7 +177,7 @@ def _underline_one_word(name: str, schema: Schema) -> None:
 
 def text() -> str:
     """Render the schema as the text of mapping.schema.json."""
-    return json.dumps(mapping_schema(), indent=1, ensure_ascii=False) + "\n"
+    return json.dumps(build_mapping_schema(), indent=1, ensure_ascii=False) + "\n"
 
 
 if __name__ == "__main__":

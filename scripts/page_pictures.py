@@ -37,7 +37,7 @@ IN_DOCS = {
 
 
 @contextmanager
-def played(folder: Path, blocks: int = 200) -> Iterator[dict[str, str]]:
+def run_demo_nodes(folder: Path, blocks: int = 200) -> Iterator[dict[str, str]]:
     """Run the demo and keep its nodes up; yield the sign-in URLs by firm."""
     command = [sys.executable, "-m", "node", "demo", "--stay", "--blocks", str(blocks), "--keep", str(folder)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as demo:
@@ -55,7 +55,7 @@ def played(folder: Path, blocks: int = 200) -> Iterator[dict[str, str]]:
             demo.terminate()
 
 
-def signed_in(browser: Browser, address: str, **look: Any) -> Page:
+def open_signed_in(browser: Browser, address: str, **look: Any) -> Page:
     """Open a browser page and sign in with a one-time URL."""
     page = browser.new_context(**look).new_page()
     page.goto(address)
@@ -64,7 +64,7 @@ def signed_in(browser: Browser, address: str, **look: Any) -> Page:
     return page
 
 
-def looks(view: str, *, docs: bool) -> Iterator[tuple[str, dict[str, Any]]]:
+def list_variants(view: str, *, docs: bool) -> Iterator[tuple[str, dict[str, Any]]]:
     """Yield the file name and browser options for each screenshot of a view."""
     for width, scheme, language in product(WIDTHS, SCHEMES, LANGUAGES):
         shown = IN_DOCS.get((view, width, scheme, language))
@@ -80,13 +80,13 @@ def looks(view: str, *, docs: bool) -> Iterator[tuple[str, dict[str, Any]]]:
             )
 
 
-def take(browser: Browser, address: str, folder: Path, *, docs: bool) -> None:
+def take_screenshots(browser: Browser, address: str, folder: Path, *, docs: bool) -> None:
     """Take all screenshots. address: a sign-in URL."""
-    page = signed_in(browser, address)
+    page = open_signed_in(browser, address)
     state, origin = page.context.storage_state(), page.url.rstrip("/")
     trade = page.locator("main a[href^='/trades/']").first.get_attribute("href")
     for view, path in VIEWS.items():
-        for name, look in looks(view, docs=docs):
+        for name, look in list_variants(view, docs=docs):
             one = browser.new_context(storage_state=state, **look).new_page()
             one.goto(f"{origin}{path or trade}")
             one.wait_for_load_state()
@@ -106,10 +106,10 @@ def main() -> None:
         address = options.address
         if address is None:
             folder = stack.enter_context(tempfile.TemporaryDirectory())
-            address = list(stack.enter_context(played(Path(folder) / "demo")).values())[-1]
+            address = list(stack.enter_context(run_demo_nodes(Path(folder) / "demo")).values())[-1]
         playwright = stack.enter_context(sync_playwright())
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"])
-        take(browser, address, options.folder, docs=options.docs)
+        take_screenshots(browser, address, options.folder, docs=options.docs)
         browser.close()
 
 

@@ -25,7 +25,7 @@ from rich.console import Console
 from rich.terminal_theme import MONOKAI
 
 from node.commands.market_clock import MarketClock
-from node.commands.status import show
+from node.commands.status import print_status
 from node.inspection.status import NodeStatus
 from node.ledger.entry import EntryKind
 from node.setup.settings import AlarmSettings
@@ -46,7 +46,7 @@ def providers() -> str:
         left = 30 + 315 * number
         for place, (who, name) in enumerate(clients):
             x = left + 75 + (152 * place - 75 if len(clients) > 1 else 0)
-            drawing.box(x, 30, 138, 54, who, spoken(name))
+            drawing.box(x, 30, 138, 54, who, describe_format(name))
             drawing.line((x + 69, 84), (x + 69, 150), ends="both")
         drawing.box(
             left, 150, 290, 66, f"Service provider {sp}", "node: translate, encrypt, match", kind="ours"
@@ -60,7 +60,7 @@ def providers() -> str:
     return drawing.svg()
 
 
-def spoken(client: str) -> str:
+def describe_format(client: str) -> str:
     """Return a label for the format and link of a client in conf/clients."""
     given = tomllib.loads((ROOT / "conf" / "clients" / f"{client}.toml").read_text(encoding="utf-8"))
     return {
@@ -233,7 +233,7 @@ def status() -> str:
     console = Console(
         record=True, width=92, file=io.StringIO(), highlight=False, emoji=False, force_terminal=True
     )
-    show(found, MarketClock("Asia/Tokyo"), console)
+    print_status(found, MarketClock("Asia/Tokyo"), console)
     page = re.sub(
         r"@font-face \{\{.*?\}\}", "", CONSOLE_SVG_FORMAT, flags=re.DOTALL
     )  # no fonts from elsewhere

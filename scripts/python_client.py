@@ -48,20 +48,20 @@ TAKE_ANSWERS = '''
 def client_source() -> str:
     """Generate the source of the Python client from docs/openapi.json."""
     document = json.loads((ROOT / "docs" / "openapi.json").read_text(encoding="utf-8"))
-    types = Types(document["components"]["schemas"])
+    types = TypeRenderer(document["components"]["schemas"])
     operations = [
         (method, path, operation)
         for path, methods in document["paths"].items()
         for method, operation in methods.items()
     ]
     parts = [
-        common(),
-        *types.words(),
+        render_transport(),
+        *types.render_enums(),
         *types.tables(),
-        *(text for _, _, operation in operations for text in events(operation, types)),
-        *types.unions(),
+        *(text for _, _, operation in operations for text in render_events(operation, types)),
+        *types.render_unions(),
         'class Client(Caller):\n    """All operations of the API."""',
-        *(text for one in operations for text in methods(*one, types)),
+        *(text for one in operations for text in render_methods(*one, types)),
         TAKE_ANSWERS,
     ]
     command = [sys.executable, "-m", "ruff", "format", "--stdin-filename", str(PATH), "-"]
@@ -69,7 +69,7 @@ def client_source() -> str:
     return subprocess.run(command, input=text, capture_output=True, text=True, check=True).stdout
 
 
-def common() -> str:
+def render_transport() -> str:
     """Return the client's header and the transport code from scripts/caller.py."""
     _, _, text = (ROOT / "scripts" / "caller.py").read_text(encoding="utf-8").split('"""', 2)
     text = text.replace("TYPE_CHECKING, Any\n", "TYPE_CHECKING, Any, Literal, TypedDict, Union\n")
@@ -78,7 +78,7 @@ def common() -> str:
     )
 
 
-class Types:
+class TypeRenderer:
     """A renderer of the OpenAPI document's schemas as Python types."""
 
     def __init__(self, schemas: Mapping[str, Any]) -> None:
@@ -95,9 +95,9 @@ class Types:
         }
         self._unions: dict[str, list[str]] = {}
 
-    def words(self) -> Iterator[str]:
+    def render_enums(self) -> Iterator[str]:
         """Yield a Literal alias for each enum."""
-        return (f"{name} = {literal(words)}" for words, name in self._lists.items())
+        return (f"{name} = {render_literal(words)}" for words, name in self._lists.items())
 
     def tables(self) -> Iterator[str]:
         """Yield a TypedDict class for each object schema."""
@@ -106,9 +106,9 @@ class Types:
                 kinds = {field: self.of(one) for field, one in schema["properties"].items()}
                 required = schema.get("required", ())
                 fields = {n: k if n in required else f"NotRequired[{k}]" for n, k in kinds.items()}
-                yield table(self._names[name], schema["description"], fields)
+                yield render_class(self._names[name], schema["description"], fields)
 
-    def unions(self) -> Iterator[str]:
+    def render_unions(self) -> Iterator[str]:
         """Yield a Union alias for each set of messages discriminated by `kind`."""
         return (f"{name} = Union[{', '.join(options)}]" for name, options in self._unions.items())
 
@@ -118,9 +118,11 @@ class Types:
             case {"$ref": name}:
                 return self._names[name.rpartition("/")[2]]
             case {"const": word}:
-                return literal([word])
+                return render_literal([word])
             case {"enum": words}:
-                return self._lists.get(tuple(words)) or ("str" if len(words) > WORDS_MAX else literal(words))
+                return self._lists.get(tuple(words)) or (
+                    "str" if len(words) > WORDS_MAX else render_literal(words)
+                )
             case {"discriminator": _, "oneOf": options}:
                 names = [self.of(one) for one in options]
                 union = "SentMessage" if names[0].startswith("Sent") else "Message"
@@ -135,12 +137,12 @@ class Types:
         return TYPES[schema["type"]]
 
 
-def literal(words: Any) -> str:
+def render_literal(words: Any) -> str:
     """Render a Literal type of these strings."""
     return f"Literal[{', '.join(json.dumps(word) for word in words)}]"
 
 
-def table(name: str, description: str, fields: Mapping[str, str]) -> str:
+def render_class(name: str, description: str, fields: Mapping[str, str]) -> str:
     """Render a TypedDict class with these fields."""
     text = description.replace("\n", "\n    ")
     told = f'"""{text}\n    """' if "\n" in text else f'"""{text}"""'
@@ -148,46 +150,58 @@ def table(name: str, description: str, fields: Mapping[str, str]) -> str:
     return "\n    ".join(lines)
 
 
-def events(operation: Mapping[str, Any], types: Types) -> Iterator[str]:
+def render_events(operation: Mapping[str, Any], types: TypeRenderer) -> Iterator[str]:
     """Yield the classes of an operation's server-sent events, and their union."""
     names = []
-    for event, data in success(operation).get("text/event-stream", {"x-events": {}})["x-events"].items():
+    for event, data in (
+        get_success_content(operation).get("text/event-stream", {"x-events": {}})["x-events"].items()
+    ):
         names.append(f"{event.title()}Event")
         text = "An event. id: from which the stream can be resumed; empty if only from the one before."
-        yield table(names[-1], text, {"event": literal([event]), "id": "str", "data": types.of(data)})
+        yield render_class(
+            names[-1], text, {"event": render_literal([event]), "id": "str", "data": types.of(data)}
+        )
     if names:
         yield f"Event = Union[{', '.join(names)}]"
 
 
-def success(operation: Mapping[str, Any]) -> Mapping[str, Any]:
+def get_success_content(operation: Mapping[str, Any]) -> Mapping[str, Any]:
     """Return the content of an operation's 2xx response, by media type."""
     return next(one["content"] for status, one in operation["responses"].items() if status.startswith("2"))
 
 
-def methods(method: str, path: str, operation: Mapping[str, Any], types: Types) -> Iterator[str]:
+def render_methods(
+    method: str, path: str, operation: Mapping[str, Any], types: TypeRenderer
+) -> Iterator[str]:
     """Yield an operation's method, plus a CSV variant if it has one."""
-    gives, name = success(operation), operation["operationId"]
+    gives, name = get_success_content(operation), operation["operationId"]
     asked = operation.get("parameters", [])
     if "text/event-stream" in gives:
-        yield definition(operation, asked, types, "Iterator[Event]", f'self._events("{path}", last_event_id)')
+        yield render_method(
+            operation, asked, types, "Iterator[Event]", f'self._events("{path}", last_event_id)'
+        )
         return
     where = re.sub(r"{(\w+)}", r"{_in_path(\1)}", path)
     call = f'self._call("{method.upper()}", {"f" * (where != path)}"{where}"%s)'
     if "text/csv" in gives:
         tables = {**operation, "operationId": f"{name}_csv", "summary": f"One table of `{name}`, as CSV."}
-        yield definition(tables, asked, types, "str", f"{call}.decode()")
+        yield render_method(tables, asked, types, "str", f"{call}.decode()")
         asked = [one for one in asked if one["name"] not in ("format", "table")]
     told = types.of(gives["application/json"]["schema"])
-    yield definition(operation, asked, types, told, f"json.loads({call})")
+    yield render_method(operation, asked, types, told, f"json.loads({call})")
 
 
-def definition(operation: Mapping[str, Any], asked: list[Any], types: Types, told: str, call: str) -> str:
+def render_method(
+    operation: Mapping[str, Any], asked: list[Any], types: TypeRenderer, told: str, call: str
+) -> str:
     """Render one method, with required parameters first and the others keyword-only."""
     given, optional, lines = ["self"], [], [operation["summary"], ""]
     sent: dict[str, list[str]] = {"path": [], "query": [], "header": []}
     for one in asked:
         name, kind = one["name"].lower().replace("-", "_"), types.of(one["schema"])
-        sent[one["in"]].append(f'"{one["name"]}": {name if name != "format" else literal(["csv"])[8:-1]}')
+        sent[one["in"]].append(
+            f'"{one["name"]}": {name if name != "format" else render_literal(["csv"])[8:-1]}'
+        )
         if name != "format":
             (given if one.get("required") else optional).append(
                 f"{name}: {kind}" if one.get("required") else f"{name}: {kind} | None = None"

@@ -31,13 +31,15 @@ def main() -> None:
     requirement = locked_requirement(LOCK.read_text())
     folder = cache_folder() / cache_key(requirement)
     if not list(folder.glob("*.whl")):
-        say(f"compiling quickfix once, about {USUAL_MINUTES} minutes on 2 free cores; cached in {folder}")
+        log_progress(
+            f"compiling quickfix once, about {USUAL_MINUTES} minutes on 2 free cores; cached in {folder}"
+        )
         folder.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=folder) as work:
             started = time.monotonic()
             wheel = build(unpack(download(requirement, Path(work))))
             wheel.replace(folder / wheel.name)
-            say(f"quickfix compiled in {(time.monotonic() - started) / 60:.1f} minutes")
+            log_progress(f"quickfix compiled in {(time.monotonic() - started) / 60:.1f} minutes")
     print(next(folder.glob("*.whl")))
 
 
@@ -135,7 +137,7 @@ def parallel_build_ext() -> type:
     return ParallelBuildExt
 
 
-def say(text: str) -> None:
+def log_progress(text: str) -> None:
     """Print progress to standard error; standard output is reserved for the wheel's path."""
     print(text, file=sys.stderr, flush=True)
 

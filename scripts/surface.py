@@ -57,11 +57,11 @@ WIDTH = 110
 TIMES = ("date", "time", "date-time")
 
 
-def surface(checkout: Path) -> dict[str, Tree]:
+def describe_surface(checkout: Path) -> dict[str, Tree]:
     """Describe a checkout's public interface by part: its inputs (`given`) and outputs (`told`)."""
     openapi = json.loads((checkout / "docs" / "openapi.json").read_text(encoding="utf-8"))
     layout = json.loads((checkout / "docs" / "canonical.schema.json").read_text(encoding="utf-8"))
-    shared = {name: typed(schema) for name, schema in layout["$defs"].items()}
+    shared = {name: convert_schema(schema) for name, schema in layout["$defs"].items()}
     sources = _Sources(checkout)
     return {
         "commands": {"given": {f"yakujo {name}": _parameters(one) for name, one in _commands()}},
@@ -69,8 +69,8 @@ def surface(checkout: Path) -> dict[str, Tree]:
         "files": _files(sources),
         "api": _api(openapi),
         "layout": {
-            "given": {"the layout": typed(layout)},
-            "told": {"the layout": typed(layout)},
+            "given": {"the layout": convert_schema(layout)},
+            "told": {"the layout": convert_schema(layout)},
             "types": shared,
         },
         "canonical": {
@@ -80,28 +80,29 @@ def surface(checkout: Path) -> dict[str, Tree]:
     }
 
 
-def typed(schema: Tree) -> Any:
+def convert_schema(schema: Tree) -> Any:
     """Convert a JSON Schema to this module's compact type notation."""
     match schema:
         case {"$ref": name}:
             return name.rsplit("/", 1)[1]
         case {"anyOf": options} | {"oneOf": options}:
-            found = [typed(one) for one in options]
+            found = [convert_schema(one) for one in options]
             return found[0] if len(found) == 1 else found
         case {"enum": words}:
             return [repr(word) for word in words]
         case {"const": str(word)}:
             return repr(word)
         case {"type": "array"}:
-            return {f"[]{_limits(schema)}": typed(schema.get("items") or schema["prefixItems"][0])}
+            return {f"[]{_limits(schema)}": convert_schema(schema.get("items") or schema["prefixItems"][0])}
         case {"properties": properties}:
             required = schema.get("required", ())
             return {
-                _field(name, one, required=name in required): typed(one) for name, one in properties.items()
+                _field(name, one, required=name in required): convert_schema(one)
+                for name, one in properties.items()
             }
         case {"type": "object"}:
             inner = schema.get("additionalProperties")
-            return {"{}": typed(inner) if isinstance(inner, dict) else "anything"}
+            return {"{}": convert_schema(inner) if isinstance(inner, dict) else "anything"}
     form = schema.get("format")
     kind = form if form in TIMES else schema.get("type", "anything")
     pattern = f" /{schema['pattern']}/" if "pattern" in schema else ""
@@ -172,7 +173,7 @@ def _taken(one: Any, hint: Any) -> Any:
     if "$ref" in schema.get("items", {}):  # a list of words that have a class
         [schema["items"]] = schema["$defs"].values()
     ends = {"minimum": getattr(info, "min", None), "maximum": getattr(info, "max", None)}
-    found = typed(schema | {name: end for name, end in ends.items() if end is not None})
+    found = convert_schema(schema | {name: end for name, end in ends.items() if end is not None})
     return {"[]": found} if one.multiple or one.nargs != 1 else found
 
 
@@ -181,12 +182,12 @@ def _printed() -> Tree:
     told = {}
     for name, command in _commands():
         if any("--json" in one.opts for one in command.params):
-            told[f"yakujo {name} --json"] = given_to_print_json(unwrap(command.callback))
+            told[f"yakujo {name} --json"] = infer_printed_type(unwrap(command.callback))
             assert told[f"yakujo {name} --json"], f"yakujo {name}: nothing is given to print_json"
     return _types(told, "told")
 
 
-def given_to_print_json(function: Any) -> Any:
+def infer_printed_type(function: Any) -> Any:
     """Infer the type that a command passes to `print_json`; None if it prints no JSON."""
     source = ast.parse(dedent(getsource(function)))
     names = dict(function.__globals__)
@@ -199,7 +200,7 @@ def given_to_print_json(function: Any) -> Any:
             return _type_of(one.args[0], source, names)
     called = [names.get(ast.unparse(one.func)) for one in calls]
     helpers = [one for one in called if isfunction(one) and one.__module__.startswith("node.commands")]
-    return next(filter(None, map(given_to_print_json, helpers)), None)
+    return next(filter(None, map(infer_printed_type, helpers)), None)
 
 
 def _type_of(value: ast.expr, source: ast.Module, names: Tree) -> Any:
@@ -304,8 +305,8 @@ def _types(types: Tree, direction: str) -> Tree:
         text = text.replace(f'{name}"', f'{short}{alike[short] if alike[short] > 1 else ""}"')
     found = json.loads(text, object_hook=None if direction == "told" else _without_null)
     return {
-        direction: {name: typed(one) for name, one in found["schemas"].items()},
-        "types": {name: typed(one) for name, one in found["$defs"].items()},
+        direction: {name: convert_schema(one) for name, one in found["schemas"].items()},
+        "types": {name: convert_schema(one) for name, one in found["$defs"].items()},
     }
 
 
@@ -318,7 +319,7 @@ def _without_null(schema: Tree) -> Tree:
 
 def _api(document: Tree) -> Tree:
     """Each route with what it takes, and what it answers by status. types: classes of generated clients."""
-    types = {name: typed(one) for name, one in document["components"]["schemas"].items()}
+    types = {name: convert_schema(one) for name, one in document["components"]["schemas"].items()}
     found: Tree = {"given": {}, "told": {}, "types": types}
     for path, methods in document["paths"].items():
         for method, operation in methods.items():
@@ -327,14 +328,14 @@ def _api(document: Tree) -> Tree:
             found["given"][route] = {
                 _field(
                     f"{one['in']} {one['name']}", one["schema"], required=one.get("required", False)
-                ): typed(one["schema"])
+                ): convert_schema(one["schema"])
                 for one in operation.get("parameters", ())
             } | {
-                _field(f"body {kind}", {}, required=body["required"]): typed(one["schema"])
+                _field(f"body {kind}", {}, required=body["required"]): convert_schema(one["schema"])
                 for kind, one in body["content"].items()
             }
             found["told"][route] = {
-                f"{status} {kind}": typed(one["schema"])
+                f"{status} {kind}": convert_schema(one["schema"])
                 for status, answer in operation["responses"].items()
                 for kind, one in answer["content"].items()
             }
@@ -373,28 +374,28 @@ def _names(body: list[ast.stmt]) -> Iterator[tuple[str, Any]]:
         yield from ((name, text) for name, text in found if not name.startswith("_"))
 
 
-def as_text(value: Any, indent: int = 0) -> str:
+def format_json(value: Any, indent: int = 0) -> str:
     """Format a value as JSON with sorted keys, keeping on one line whatever fits."""
     line = json.dumps(value, ensure_ascii=False, sort_keys=True)
     if len(line) + indent <= WIDTH or not isinstance(value, dict | list):
         return line
     space = f"\n{' ' * (indent + 1)}"
     if isinstance(value, dict):
-        inner = [f"{json.dumps(name)}: {as_text(value[name], indent + 1)}" for name in sorted(value)]
+        inner = [f"{json.dumps(name)}: {format_json(value[name], indent + 1)}" for name in sorted(value)]
         return f"{{{space}{f',{space}'.join(inner)}\n{' ' * indent}}}"
     lines = [""]
-    for each in (as_text(one, indent + 1) for one in value):
+    for each in (format_json(one, indent + 1) for one in value):
         if len(lines[-1]) + len(each) + indent > WIDTH:
             lines.append("")
         lines[-1] += f"{each}, "
     return f"[{space}{space.join(line.rstrip() for line in lines if line).rstrip(',')}\n{' ' * indent}]"
 
 
-def record(checkout: Path, folder: Path) -> None:
+def record_surface(checkout: Path, folder: Path) -> None:
     """Save a checkout's public interface, its shipped files and some sample command output."""
     (folder / "surface").mkdir(parents=True, exist_ok=True)
-    for part, found in surface(checkout).items():
-        (folder / "surface" / f"{part}.json").write_text(as_text(found) + "\n", encoding="utf-8")
+    for part, found in describe_surface(checkout).items():
+        (folder / "surface" / f"{part}.json").write_text(format_json(found) + "\n", encoding="utf-8")
     with tarfile.open(folder / "shipped.tar.xz", "w:xz", preset=9) as archive:
         for name in SHIPPED:
             archive.add(checkout / name, name, filter=_nobodys)
@@ -406,7 +407,7 @@ def record(checkout: Path, folder: Path) -> None:
         sheets = Path(temporary) / "sheets"
         _said(checkout, "stats", f"{temporary}/node", "--csv", str(sheets))
         columns = {path.name: path.read_text().partition("\n")[0].split(",") for path in sheets.iterdir()}
-    (folder / "sheets.json").write_text(as_text(columns) + "\n", encoding="utf-8")
+    (folder / "sheets.json").write_text(format_json(columns) + "\n", encoding="utf-8")
 
 
 def _said(checkout: Path, *arguments: str) -> str:
@@ -427,4 +428,4 @@ def _nobodys(entry: tarfile.TarInfo) -> tarfile.TarInfo:
 
 if __name__ == "__main__":
     sys.path.insert(0, str(Path(sys.argv[1]).resolve()))
-    record(Path(sys.argv[1]).resolve(), Path(sys.argv[2]))
+    record_surface(Path(sys.argv[1]).resolve(), Path(sys.argv[2]))

@@ -33,7 +33,7 @@ from dataclasses import dataclass
 from fcntl import ioctl
 from pathlib import Path
 
-from node.trials.ports import ports_in_a_row
+from node.trials.ports import claim_ports
 
 ROOT = Path(__file__).parent.parent
 FENCE = re.compile(r"^(?:```|<!-- )(sh|text|befalls)\n(.*?)^(?:```|-->)$", re.DOTALL | re.MULTILINE)
@@ -84,17 +84,17 @@ class Step:
     befalls: bool = False
 
     @property
-    def runs_on(self) -> bool:
+    def keeps_running(self) -> bool:
         """Whether the step ends in `yakujo run`, and so occupies its terminal."""
         return bool(re.search(r"^(\.venv/bin/)?yakujo run\b.*\Z", self.typed.strip(), re.MULTILINE))
 
     @property
-    def only_looks(self) -> bool:
+    def is_read_only(self) -> bool:
         """Whether the step changes nothing, and so may be repeated until its output matches."""
         return all(LOOKING.match(line) for line in self.typed.strip().splitlines())
 
 
-def steps_of(page: str) -> Iterator[Step]:
+def parse_steps(page: str) -> Iterator[Step]:
     """Yield a page's command blocks, each with the output block that follows it."""
     blocks = list(FENCE.finditer(page))
     for block, after in zip(blocks, [*blocks[1:], None], strict=True):
@@ -106,7 +106,7 @@ def steps_of(page: str) -> Iterator[Step]:
             yield Step(block[2], output[2] if output else None, start, end)
 
 
-def reader() -> dict[str, str]:
+def build_environment() -> dict[str, str]:
     """Return the environment variables of a user who has installed Yakujo."""
     path = f"{Path(sys.prefix) / 'bin'}{os.pathsep}{os.environ['PATH']}"
     return {**os.environ, "PATH": path, "YAKUJO_CONF": str(ROOT / "conf")}
@@ -118,7 +118,7 @@ class Terminal:
     def __init__(self, folder: Path) -> None:
         self.screen, inner = pty.openpty()
         ioctl(inner, termios.TIOCSWINSZ, struct.pack("HHHH", 50, COLUMNS, 0, 0))
-        environment = {**reader(), "TERM": "xterm", "NO_COLOR": "1", "LC_ALL": "C.UTF-8"}
+        environment = {**build_environment(), "TERM": "xterm", "NO_COLOR": "1", "LC_ALL": "C.UTF-8"}
         environment.pop("COLUMNS", None)
         self.shell = subprocess.Popen(
             ["sh"],
@@ -168,48 +168,48 @@ class Terminal:
         os.close(self.screen)
 
 
-def masked(text: str) -> list[str]:
+def mask_output(text: str) -> list[str]:
     """Split output into lines, masking the values that vary between runs."""
     for pattern, instead in MASKS.items():
         text = re.sub(pattern, instead, text, flags=re.MULTILINE)
     return text.strip().splitlines()
 
 
-def alike(step: Step, shown: str, seen: str) -> bool:
+def outputs_match(step: Step, shown: str, seen: str) -> bool:
     """Return whether documented and actual output match; in any order if the command has a `*`."""
-    one, other = masked(shown), masked(seen)
+    one, other = mask_output(shown), mask_output(seen)
     return one == other or ("*" in step.typed and sorted(one) == sorted(other))
 
 
-def found(page: str, folder: Path) -> None:
+def found_network(page: str, folder: Path) -> None:
     """Run all commands of a page that founds a network; fail at the first error.
 
     The page's ports may be in use, so free ones are substituted before `yakujo check`.
     """
-    typed = [step.typed for step in steps_of(page)]
+    typed = [step.typed for step in parse_steps(page)]
     checks = next(number for number, text in enumerate(typed) if text.startswith("yakujo check"))
-    typed_in(folder, typed[:checks])
+    run_commands(folder, typed[:checks])
     files = {path: path.read_text() for path in folder.glob("*/node.toml")}
     shown = sorted(set(FOUNDERS_PORT.findall("".join(files.values()))))
-    first = ports_in_a_row(len(shown)).start
+    first = claim_ports(len(shown)).start
     for path, text in files.items():
         path.write_text(FOUNDERS_PORT.sub(lambda port: str(first + shown.index(port[0])), text))
-    typed_in(folder, typed[checks:])
+    run_commands(folder, typed[checks:])
 
 
-def typed_in(folder: Path, commands: Iterable[str]) -> None:
+def run_commands(folder: Path, commands: Iterable[str]) -> None:
     """Run shell commands in a folder; fail at the first error."""
     subprocess.run(
         ["sh", "-eu"],
         input="".join(commands).encode(),
         cwd=folder,
-        env=reader(),
+        env=build_environment(),
         check=True,
         stdout=subprocess.DEVNULL,
     )
 
 
-class Screens:
+class TerminalSet:
     """The terminals used for one page: one for each running node, and a free one."""
 
     def __init__(self, folder: Path) -> None:
@@ -231,7 +231,7 @@ class Screens:
         logged = "".join(self._terminals[node].read(r"node runs.*\n") for node in nodes)
         return "".join(re.findall(r".*node runs.*\n", logged))  # among others, in no certain order
 
-    def befall(self, commands: str) -> None:
+    def run_hidden(self, commands: str) -> None:
         """Run a page's hidden commands, retrying each line until it succeeds."""
         for line in commands.splitlines():
             if line.startswith("stop "):
@@ -249,46 +249,48 @@ class Screens:
             terminal.close()
 
 
-def play(page: str, folder: Path, *, write: bool) -> Iterator[tuple[Step, str]]:
+def run_page(page: str, folder: Path, *, write: bool) -> Iterator[tuple[Step, str]]:
     """Run a page's steps in order; yield each with its output as a reader would see it."""
-    port = ports_in_a_row(3).start
-    screens = Screens(folder)
+    port = claim_ports(3).start
+    screens = TerminalSet(folder)
     try:
         screens.run(*(f"yakujo run {path.parent.name}" for path in sorted(folder.glob("*/node.toml"))))
-        for step in steps_of(page):
+        for step in parse_steps(page):
             if step.befalls:
-                screens.befall(step.typed)
+                screens.run_hidden(step.typed)
                 continue
-            before, last = step.typed.strip().rpartition("\n")[::2] if step.runs_on else (step.typed, "")
-            seen = typed(screens.free, step, before, write=write) if before else ""
+            before, last = (
+                step.typed.strip().rpartition("\n")[::2] if step.keeps_running else (step.typed, "")
+            )
+            seen = run_step(screens.free, step, before, write=write) if before else ""
             for settings in folder.glob("*/node.toml"):
                 move_ports(settings, port)
             if last:
                 seen += screens.run(last)
-            yield step, as_read(seen, folder)
+            yield step, normalize_output(seen, folder)
     finally:
         screens.close()
 
 
-def as_read(seen: str, folder: Path) -> str:
+def normalize_output(seen: str, folder: Path) -> str:
     """Tidy terminal output, replacing local paths with those that the manual uses."""
     for place, instead in ((sys.prefix, f"{HOME}/.venv"), (str(folder.resolve()), HOME)):
         seen = seen.replace(place, instead)
     return "".join(f"{line.rstrip()}\n" for line in seen.strip("\n").splitlines())
 
 
-def typed(terminal: Terminal, step: Step, commands: str, *, write: bool) -> str:
+def run_step(terminal: Terminal, step: Step, commands: str, *, write: bool) -> str:
     """Run a step and return its output. Read-only steps repeat until they match the page."""
     seen, code = terminal.type(commands)
     since, deadline = time.monotonic(), time.monotonic() + PATIENCE_SECONDS
-    while step.only_looks and time.monotonic() < deadline:
+    while step.is_read_only and time.monotonic() < deadline:
         if (write and time.monotonic() - since > STILL_SECONDS) or (
-            not write and step.shown is not None and alike(step, step.shown, seen)
+            not write and step.shown is not None and outputs_match(step, step.shown, seen)
         ):
             break
         time.sleep(0.5)
         before, (seen, code) = seen, terminal.type(commands)
-        since = since if masked(before) == masked(seen) else time.monotonic()
+        since = since if mask_output(before) == mask_output(seen) else time.monotonic()
     if code:
         raise RuntimeError(f"exit code {code} after:\n{commands}\n{seen}")
     return seen
@@ -302,22 +304,24 @@ def move_ports(settings: Path, first: int) -> None:
         settings.write_text(moved)
 
 
-def judge(path: Path, folder: Path, *, write: bool) -> int:
+def check_page(path: Path, folder: Path, *, write: bool) -> int:
     """Run a page, print the differences, and return how many outputs differ.
 
     write: if any differs, rewrite all outputs, so that the page's ids and times come from one run.
     """
     page = path.read_text(encoding="utf-8")
     written, end, different = "", 0, 0
-    for step, seen in play(page, folder, write=write):
+    for step, seen in run_page(page, folder, write=write):
         if step.shown is None:
             continue
         written += page[end : step.start] + seen
         end = step.end
-        if not alike(step, step.shown, seen):
+        if not outputs_match(step, step.shown, seen):
             different += 1
             print(f"{path.name} shows something else after:\n{step.typed}")
-            lines = difflib.unified_diff(masked(step.shown), masked(seen), "page", "seen", lineterm="")
+            lines = difflib.unified_diff(
+                mask_output(step.shown), mask_output(seen), "page", "seen", lineterm=""
+            )
             print(*lines, sep="\n")
     if write and different:
         path.write_text(written + page[end:], encoding="utf-8")
@@ -337,12 +341,12 @@ def main() -> int:
         before.mkdir()
         (before / ".venv").symlink_to(sys.prefix)
         if given.after is not None:
-            found(given.after.read_text(encoding="utf-8"), before)
+            found_network(given.after.read_text(encoding="utf-8"), before)
         for path in given.page:
             folder = Path(name) / path.stem
             shutil.copytree(before, folder, symlinks=True)
             try:
-                different += judge(path, folder, write=given.write)
+                different += check_page(path, folder, write=given.write)
             except (RuntimeError, TimeoutError) as error:  # the other pages are typed all the same
                 different += 1
                 print(f"{path.name}: {error}")

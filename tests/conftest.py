@@ -17,7 +17,7 @@ ROOT = Path(__file__).parent.parent
 # Scenes serve several rooms, and so do some tests.
 sys.path += sorted({str(path.parent) for path in (ROOT / "tests").glob("*/*.py")})
 
-import warm  # noqa: E402 - one of them
+import fork_server  # noqa: E402 - one of them
 
 SEARCH = os.environ.get("YAKUJO_TESTS_SEARCH", "") not in ("", "0")
 SEED = 1
@@ -66,7 +66,7 @@ def refuse_to_open(event: str, arguments: tuple[object, ...]) -> None:
 
 
 sys.addaudithook(refuse_to_open)
-warm.begin()
+fork_server.begin()
 gc.disable()  # what is collected stays to the end: looking through it takes longer than many tests
 
 

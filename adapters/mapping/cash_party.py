@@ -7,7 +7,7 @@ BIC = re.compile(r"[A-Z]{6}[A-Z0-9]{2}([A-Z0-9]{3})?")
 _CHARACTERS_MAX = 34
 
 
-def cash_party(side: Any, _: object) -> dict[str, Any] | None:
+def write_cash_party(side: Any, _: object) -> dict[str, Any] | None:
     """Build a side's ISO 20022 cash party; None without a BIC. An overlong account is omitted."""
     agent, account = side.get("cash_agent"), side.get("cash_account")
     if not agent or not BIC.fullmatch(agent):

@@ -5,10 +5,10 @@ from enum import Enum
 from types import MappingProxyType, UnionType
 from typing import Annotated, Any, Union, get_args, get_origin
 
-from adapters.mapping.custodian import AnswerSaid
-from adapters.mapping.mistakes import Mistake, close_to
+from adapters.mapping.custodian import MappedCustodianAnswer
+from adapters.mapping.diagnostics import MappingDiagnostic, closest_match
 from adapters.mapping.paths import Path, parse_path
-from adapters.mapping.rules import ConstantRule, FieldRule, GroupRule, Level, MappingFile
+from adapters.mapping.rules import ConstantRule, FieldRule, GroupRule, MappingFile, RuleLevel
 from adapters.mapping.signs import SIGNED
 from canonical.answer import Answer
 from canonical.base import Canonical
@@ -23,19 +23,21 @@ DIFFERENCES = "@differences"  # beside a confirmation: what is unlike in it, whe
 STATUS, FINALITY = "status", "finality"  # of an answer: its status, and whether that is final
 
 
-def mistakes(mapping: MappingFile) -> Iterator[Mistake]:
+def validate_mapping(mapping: MappingFile) -> Iterator[MappingDiagnostic]:
     """Yield the errors on the canonical side of a mapping, and the undecided entries of a draft.
 
     A mapping must fill each message that it declares; it writes from one of these or from an answer.
     """
-    yield from (Mistake(f"undecided: {entry}", key="undecided") for entry in mapping.undecided)
+    yield from (MappingDiagnostic(f"undecided: {entry}", key="undecided") for entry in mapping.undecided)
     said: list[Any] = [CLASSES[says.kind] for says in mapping.says]
     if mapping.custodian:
-        said = [AnswerSaid]
+        said = [MappedCustodianAnswer]
     roots = [*CLASSES.values(), Answer, SettlementInstruction]
     for says in mapping.says:
         if says.kind in NODE_KINDS:
-            yield Mistake(f"only nodes send {says.kind.value}: a client's message cannot say it", key="kind")
+            yield MappingDiagnostic(
+                f"only nodes send {says.kind.value}: a client's message cannot say it", key="kind"
+            )
         filled = {
             path[0].name
             for path in (
@@ -45,32 +47,32 @@ def mistakes(mapping: MappingFile) -> Iterator[Mistake]:
         }
         needed = {name for name, found in CLASSES[says.kind].model_fields.items() if found.is_required()}
         for name in sorted(needed - filled):
-            yield Mistake(f"{says.kind.value} needs {name}: add a rule that fills it", to=name)
+            yield MappingDiagnostic(f"{says.kind.value} needs {name}: add a rule that fills it", to=name)
     if mapping.each and not _leaves(roots, parse_path(mapping.each)):
-        yield Mistake(f"each = {mapping.each!r}: no canonical object has such a list", key="each")
+        yield MappingDiagnostic(f"each = {mapping.each!r}: no canonical object has such a list", key="each")
     entries = {DIFFERENCES: Difference, **{s.each: CLASSES[s.kind] for s in mapping.says if s.each}}
     yield from _in_level(mapping, said, roots, entries)
     yield from _unmarked(mapping)
     yield from _without_room(mapping, inside=False)
 
 
-def _without_room(rules: Level, *, inside: bool) -> Iterator[Mistake]:
+def _without_room(rules: RuleLevel, *, inside: bool) -> Iterator[MappingDiagnostic]:
     """Yield errors for rules whose length limit cannot work. inside: the rules belong to a group."""
     for rule in rules.field:
         path = rule.at_paths[0]
         in_entry = inside or any(step.index is not None for step in path[:-1])
         if rule.convert == "identifier" and 0 < rule.characters_max < SHORT_CHARACTERS:
             text = f"an identifier needs characters_max of {SHORT_CHARACTERS} or more, or none"
-            yield Mistake(text, rule.at[0], rule.to[0], "characters_max")
+            yield MappingDiagnostic(text, rule.at[0], rule.to[0], "characters_max")
         if rule.continued and not (rule.characters_max and in_entry):
             where = "a field of the group" if inside else "a field of an entry, as Rsn[0]/AddtlRsnInf"
             text = f"a field that is to be continued needs characters_max and must be {where}"
-            yield Mistake(text, rule.at[0], rule.to[0], "continued")
+            yield MappingDiagnostic(text, rule.at[0], rule.to[0], "continued")
     for group in rules.group:
         yield from _without_room(group, inside=True)
 
 
-def _unmarked(rules: Level) -> Iterator[Mistake]:
+def _unmarked(rules: RuleLevel) -> Iterator[MappingDiagnostic]:
     """Yield errors for rules that write a status without testing its finality.
 
     A provisional status would look final. Rules inside a group cannot test it, so the group must.
@@ -81,7 +83,9 @@ def _unmarked(rules: Level) -> Iterator[Mistake]:
             continue
         if _shows_status(rule):
             at = rule.at[0] if isinstance(rule, FieldRule) else rule.at
-            yield Mistake('shows a status: add its finality, as in where = { finality = ["final"] }', at)
+            yield MappingDiagnostic(
+                'shows a status: add its finality, as in where = { finality = ["final"] }', at
+            )
         elif isinstance(rule, GroupRule):
             yield from _unmarked(rule)
 
@@ -92,8 +96,11 @@ def _shows_status(rule: FieldRule | ConstantRule | GroupRule) -> bool:
 
 
 def _in_level(
-    rules: Level, said: Sequence[Any], roots: Sequence[Any], entries: Mapping[str, Any] = MappingProxyType({})
-) -> Iterator[Mistake]:
+    rules: RuleLevel,
+    said: Sequence[Any],
+    roots: Sequence[Any],
+    entries: Mapping[str, Any] = MappingProxyType({}),
+) -> Iterator[MappingDiagnostic]:
     """said: what the rules read into; roots: what they write from.
 
     entries: the messages whose fields stand in lists that are no part of the layout, by these lists.
@@ -112,40 +119,40 @@ def _in_level(
         if inside:
             yield from _in_level(group, inside, inside)
         else:
-            yield Mistake(_nowhere(group.to, said or roots), group.at, group.to, "to")
+            yield MappingDiagnostic(_nowhere(group.to, said or roots), group.at, group.to, "to")
 
 
-def _in_rule(rule: FieldRule, roots: Sequence[Any]) -> Iterator[Mistake]:
+def _in_rule(rule: FieldRule, roots: Sequence[Any]) -> Iterator[MappingDiagnostic]:
     if rule.unsigned and not rule.convert.endswith(SIGNED):
         text = f"unsigned: the converter {rule.convert!r} reads no number, as grouped_decimal does"
-        yield Mistake(text, rule.at[0], rule.to[0], "unsigned")
+        yield MappingDiagnostic(text, rule.at[0], rule.to[0], "unsigned")
     for to, path in zip(rule.to, rule.to_paths, strict=True):
         if any(step.name.startswith("@") for step in path):
             continue
         leaves = _leaves(roots, path)
         if not leaves:
-            yield Mistake(_nowhere(to, roots), rule.at[0], rule.to[0], "to")
+            yield MappingDiagnostic(_nowhere(to, roots), rule.at[0], rule.to[0], "to")
         codes = {*(rule.codes.values() if rule.reads or not rule.written_as else ()), *rule.written_as}
         known = {str(code.value) for leaf in leaves if _is_enum(leaf) for code in leaf}
         if known and (unknown := sorted(codes - known)):
             text = f"{to!r} has no code {', '.join(unknown)}; it has {', '.join(sorted(known))}"
-            yield Mistake(text, rule.at[0], rule.to[0], "codes" if rule.codes else "written_as")
+            yield MappingDiagnostic(text, rule.at[0], rule.to[0], "codes" if rule.codes else "written_as")
 
 
 def _nowhere(place: str, roots: Sequence[Any]) -> str:
     """Format the error for an unknown canonical path, with the closest match."""
-    meant = close_to(place, {name for root in roots for name in places_in(root)})
+    meant = closest_match(place, {name for root in roots for name in list_model_paths(root)})
     return f"no canonical object has {place!r}" + (f": write {meant}" if meant else "")
 
 
-def places_in(model: Any, depth: int = 4) -> Iterator[str]:
+def list_model_paths(model: Any, depth: int = 4) -> Iterator[str]:
     """Yield the path of every field of a canonical model, down to `depth` levels."""
     if not (depth and isinstance(model, type) and issubclass(model, Canonical | Clause)):
         return
     for name, found in model.model_fields.items():
         yield name
         for inner in _bare(found.annotation):
-            yield from (f"{name}/{place}" for place in places_in(inner, depth - 1))
+            yield from (f"{name}/{place}" for place in list_model_paths(inner, depth - 1))
 
 
 def _is_enum(leaf: Any) -> bool:

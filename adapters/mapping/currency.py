@@ -2,14 +2,14 @@
 
 from functools import cached_property
 
-from adapters.mapping.paths import Getter, getter, parse_path
-from adapters.mapping.places import AnyPlaces, Rule
+from adapters.mapping.paths import Getter, compile_getter, parse_path
+from adapters.mapping.rule_base import AnyPlaces, MappingModel
 
-OF_OTHER_PARTS = "@currency of other parts"
+CURRENCY_OF_OTHER_PARTS = "@currency of other parts"
 """The context key for a currency that only another message of the same trade states."""
 
 
-class CurrencyRule(Rule):
+class CurrencyRule(MappingModel):
     """The default currency of a message's prices and amounts. at: native paths; the first filled counts."""
 
     at: AnyPlaces = ()
@@ -18,7 +18,7 @@ class CurrencyRule(Rule):
     @cached_property
     def get(self) -> Getter:
         """Return the getter of the field at `at`."""
-        getters = [getter(parse_path(at)) for at in self.at]
+        getters = [compile_getter(parse_path(at)) for at in self.at]
         if len(getters) == 1:
             return getters[0]
         return lambda tree: next(filter(None, (get(tree) for get in getters)), None)

@@ -9,10 +9,10 @@ from typing import Any, Final
 from pydantic import ValidationError
 
 from adapters.bounded_problem import build_problem
-from adapters.format import Decoded, NetworkReceipt
+from adapters.format import NativeMessage, NetworkReceipt
 from adapters.mapping.custodian_statuses import unknown_status
-from adapters.mapping.parts import gather
-from adapters.mapping.read import Given
+from adapters.mapping.multipart import read_parts
+from adapters.mapping.read import ReadContext
 from adapters.mapping.rules import MappingFile
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from canonical.settlement.answer import CustodianAnswer, SettledPart, Stage, Text
@@ -20,35 +20,35 @@ from canonical.settlement.markers import Marker, marked_status, with_status
 from canonical.settlement.reconciliation import ConfirmedDetails
 
 
-class PartSaid(SettledPart):
+class ReportedSettlement(SettledPart):
     """A settled quantity as a custodian reports it. remains: may be zero. before: settled earlier."""
 
     remains: Decimal | None = None
     before: Decimal | None = None
 
 
-class AnswerSaid(CustodianAnswer):
+class MappedCustodianAnswer(CustodianAnswer):
     """A custodian's response as a mapping fills it, before conversion to the ledger's form.
 
     confirms: the instruction details that a confirmation repeats. preliminary: the code of a
     pre-confirmation. is_duplicate: marked as a duplicate or copy. part_remains: more is still to settle.
     """
 
-    settled: PartSaid | None = None
+    settled: ReportedSettlement | None = None
     confirms: ConfirmedDetails | None = None
     preliminary: Text | None = None
     is_duplicate: bool = False
     part_remains: bool = False
 
 
-_WANTED = frozenset(AnswerSaid.model_fields)
+_WANTED = frozenset(MappedCustodianAnswer.model_fields)
 _DONE_ALREADY: Final = "DCAN"
 _REVERSAL: Final = "sese.026"
 _CODE_OF_STATUS: Final = re.compile(r"(?:Prcg|Mtchg|Sttlm)Sts/.*Cd$")
 
 
 @dataclass(frozen=True, slots=True)
-class ReadAnswer:
+class CustodianReadResult:
     """The result of reading a custodian's message: the response, or the problems that reject it.
 
     reference: the message's own, if readable. before: the quantity settled earlier, if stated.
@@ -61,10 +61,10 @@ class ReadAnswer:
     confirms: ConfirmedDetails | None = None
 
 
-def read_custodian(mapping: MappingFile, decoded: Decoded, given: Given) -> ReadAnswer:
+def read_custodian(mapping: MappingFile, decoded: NativeMessage, given: ReadContext) -> CustodianReadResult:
     """Read a custodian's status or confirmation. Unknown status or reason codes do not reject it."""
     doubts = tuple(one for one in decoded.doubts if not _CODE_OF_STATUS.search(one.field))
-    reading = gather(mapping, (replace(decoded, doubts=doubts),), given, _WANTED, traced=True)
+    reading = read_parts(mapping, (replace(decoded, doubts=doubts),), given, _WANTED, traced=True)
     name = str(reading.document.get("reference", ""))
     unknown = [one for one in reading.problems if _is_unknown_status(one)]
     problems = tuple(one for one in reading.problems if one not in unknown)
@@ -74,13 +74,13 @@ def read_custodian(mapping: MappingFile, decoded: Decoded, given: Given) -> Read
             *(_as_meant(status) for status in reading.document.get("statuses", ()) if "stage" in status),
         ]
         try:
-            said = AnswerSaid.model_validate({**reading.document, "statuses": statuses})
+            said = MappedCustodianAnswer.model_validate({**reading.document, "statuses": statuses})
             answer = _marked(said, takes_back=said.takes_back or decoded.message.startswith(_REVERSAL))
             before = said.settled.before if said.settled is not None else None
-            return ReadAnswer(answer, (), name, before, said.confirms)
+            return CustodianReadResult(answer, (), name, before, said.confirms)
         except ValidationError as error:
             problems = tuple(_told(error))
-    return ReadAnswer(None, problems[:PROBLEMS_PER_MESSAGE_MAX], name)
+    return CustodianReadResult(None, problems[:PROBLEMS_PER_MESSAGE_MAX], name)
 
 
 def read_receipt(receipt: NetworkReceipt, source: str) -> CustodianAnswer:
@@ -96,7 +96,7 @@ def _is_unknown_status(problem: Problem) -> bool:
     return problem.rule is Rule.UNKNOWN_CODE and problem.path.startswith("statuses")
 
 
-def _marked(said: AnswerSaid, *, takes_back: bool) -> CustodianAnswer:
+def _marked(said: MappedCustodianAnswer, *, takes_back: bool) -> CustodianAnswer:
     """Convert to the form that the ledger has. A pre-confirmation settles nothing."""
     answer = CustodianAnswer(reference=said.reference, about=said.about, statuses=said.statuses)
     if said.preliminary is not None:

@@ -57,7 +57,7 @@ _OF_MT548: Mapping[str, Stage] = {
 """Field 25D. A code with an issuer between the slashes is the custodian's own."""
 
 
-def of_mt548(found: Any, _: object) -> list[dict[str, Any]]:
+def read_mt548_statuses(found: Any, _: object) -> list[dict[str, Any]]:
     """Read the STAT sequences of an MT548."""
     statuses = []
     for sequence in (one for place in found for one in place if isinstance(one, dict)):
@@ -87,12 +87,12 @@ def unknown_status(code: str) -> dict[str, Any]:
     return {"stage": Stage.PROCESSING, "reasons": ({"code": Marker.UNKNOWN.value, "text": code[:100]},)}
 
 
-def of_instruction(found: Any, _: object) -> list[dict[str, Any]]:
+def read_instruction_statuses(found: Any, _: object) -> list[dict[str, Any]]:
     """Read the statuses of a settlement instruction, with reasons, from a sese.024."""
     return _statuses(_OF_INSTRUCTION, found)
 
 
-def of_cancellation(found: Any, _: object) -> list[dict[str, Any]]:
+def read_cancellation_statuses(found: Any, _: object) -> list[dict[str, Any]]:
     """Read the statuses of a cancellation request, with reasons, from a sese.027."""
     return _statuses(_OF_CANCELLATION, found)
 

@@ -17,8 +17,8 @@ from typing import Annotated, Any, Literal
 from pydantic import BeforeValidator, Field
 
 from adapters.mapping.paths import parse_path
-from adapters.mapping.places import Rule
-from adapters.shipped import shared_folder
+from adapters.mapping.rule_base import MappingModel
+from adapters.package_data import shared_folder
 
 
 def _split(value: Any) -> Any:
@@ -29,7 +29,7 @@ Words = Annotated[tuple[str, ...], BeforeValidator(_split)]
 """A list written as one text, separated by white space."""
 
 
-class MaterialFields(Rule):
+class MaterialFields(MappingModel):
     """Fields that change quantity, money or the kind of transaction for the same reason.
 
     at: their places; "19?" is any qualifier of an MT field that has no class of its own.
@@ -60,7 +60,7 @@ class MaterialFields(Rule):
     even_if_read: bool = False
 
 
-class CustodianFields(Rule):
+class CustodianFields(MappingModel):
     """The classes of the fields in custodians' answers. No answer is rejected for a material field."""
 
     read: Words = ()
@@ -68,7 +68,7 @@ class CustodianFields(Rule):
     material: Words = ()
 
 
-class FieldClasses(Rule):
+class FieldClasses(MappingModel):
     """The classes of all fields of one format. A group, sequence or component stands for all it contains."""
 
     within: Words = (".",)

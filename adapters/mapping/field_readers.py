@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from adapters.mapping.paths import ABSENT, PRESENT, PlaceCondition, Step, Tree, find, parse_path
-from adapters.mapping.rules import HERE, PARENT, GroupRule, Level, MappingFile
+from adapters.mapping.paths import ABSENT, PRESENT, FieldCondition, PathSegment, Tree, find, parse_path
+from adapters.mapping.rules import HERE, PARENT, GroupRule, MappingFile, RuleLevel
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,17 +17,17 @@ class FieldReader:
 
     groups: tuple[GroupRule, ...]
     at: str
-    conditions: tuple[PlaceCondition, ...]
+    conditions: tuple[FieldCondition, ...]
     place: str
 
     @property
-    def choosing_steps(self) -> list[Step]:
+    def choosing_steps(self) -> list[PathSegment]:
         """The steps on the way to the field that reach only some of its occurrences."""
         paths = (*(group.at for group in self.groups), self.at)
         return [step for at in paths for step in parse_path(at) if step.chooses or step.name == PARENT]
 
     @property
-    def message_conditions(self) -> tuple[PlaceCondition, ...] | None:
+    def message_conditions(self) -> tuple[FieldCondition, ...] | None:
         """All conditions of the rule and its groups; None if they differ from entry to entry."""
         conditions = (*self.conditions, *(each for group in self.groups for each in group.conditions))
         return None if conditions and any(group.at != HERE for group in self.groups) else conditions
@@ -60,7 +60,7 @@ class FieldReader:
 
 
 def is_always_read(
-    place: str, readers: Sequence[FieldReader], assumed: Sequence[PlaceCondition] = ()
+    place: str, readers: Sequence[FieldReader], assumed: Sequence[FieldCondition] = ()
 ) -> bool:
     """Return whether every occurrence of `place` is read, in all messages that fulfil `assumed`.
 
@@ -79,7 +79,7 @@ def is_always_read(
     return [] in choices or any((name, replace(test, equal=not test.equal)) in tests for name, test in tests)
 
 
-def field_readers(mapping: MappingFile) -> Iterator[FieldReader]:
+def list_field_readers(mapping: MappingFile) -> Iterator[FieldReader]:
     """Yield a reader for each place that a rule reads, checks, or tests for particular values."""
     for at in mapping.currency.at:
         yield _reader((), at, ())
@@ -88,7 +88,7 @@ def field_readers(mapping: MappingFile) -> Iterator[FieldReader]:
     yield from _level_readers(mapping, ())
 
 
-def _level_readers(level: Level, groups: tuple[GroupRule, ...]) -> Iterator[FieldReader]:
+def _level_readers(level: RuleLevel, groups: tuple[GroupRule, ...]) -> Iterator[FieldReader]:
     for rule in level.field:
         if rule.reads and not rule.passing:
             for at in (*rule.at, *filter(None, (rule.currency,)), *_tested(rule.conditions)):
@@ -99,12 +99,12 @@ def _level_readers(level: Level, groups: tuple[GroupRule, ...]) -> Iterator[Fiel
             yield from _level_readers(group, (*groups, group))
 
 
-def _tested(conditions: tuple[PlaceCondition, ...]) -> list[str]:
+def _tested(conditions: tuple[FieldCondition, ...]) -> list[str]:
     """List the places whose value the conditions interpret. A test for mere presence reads nothing."""
     return [each.place for each in conditions if PRESENT not in each.values and each.values != {ABSENT}]
 
 
-def _reader(groups: tuple[GroupRule, ...], at: str, conditions: tuple[PlaceCondition, ...]) -> FieldReader:
+def _reader(groups: tuple[GroupRule, ...], at: str, conditions: tuple[FieldCondition, ...]) -> FieldReader:
     holders = groups[:-1] if at.startswith(f"{PARENT}/") else groups
     steps = (step for place in (*(group.at for group in holders), at) for step in parse_path(place))
     names = (step.name for step in steps if step.name not in (HERE, PARENT))

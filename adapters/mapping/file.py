@@ -5,14 +5,14 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from adapters.characters import text_of
+from adapters.charsets import decode_text
 from adapters.errors import YakujoError
-from adapters.mapping.check import mistakes
-from adapters.mapping.extend import LEAVES_OUT, ExtensionError, extended
-from adapters.mapping.mistakes import Mistake, understood, with_lines
+from adapters.file_errors import describe_read_error
+from adapters.mapping.check import validate_mapping
+from adapters.mapping.diagnostics import MappingDiagnostic, add_line_numbers, parse_leniently
+from adapters.mapping.inheritance import LEAVES_OUT, ExtensionError, merge_mappings
 from adapters.mapping.rules import MappingFile
-from adapters.toml_text import toml_of
-from adapters.unreadable import unreadable
+from adapters.toml_text import parse_toml
 
 __all__ = ["MappingError", "MappingFile", "load_mapping"]
 
@@ -30,29 +30,31 @@ def load_mapping(path: Path, shipped: Path | None = None) -> MappingFile:
 
     shipped: the folder searched for a base file that is not beside `path`.
     """
-    mapping, found = checked_mapping(path, shipped)
+    mapping, found = load_mapping_leniently(path, shipped)
     if mapping is None or found:
         raise MappingError("\n".join(f"{path}: {mistake.told}" for mistake in found[:_SHOWN_MAX]))
     return mapping
 
 
-def checked_mapping(path: Path, shipped: Path | None = None) -> tuple[MappingFile | None, list[Mistake]]:
+def load_mapping_leniently(
+    path: Path, shipped: Path | None = None
+) -> tuple[MappingFile | None, list[MappingDiagnostic]]:
     """Load as much of a mapping file as is valid, and return it with all errors found.
 
     Raises MappingError if the file cannot be read at all.
     """
-    mapping, found, unfilled = understood(_table(path, shipped, _DEPTH_MAX))
+    mapping, found, unfilled = parse_leniently(_table(path, shipped, _DEPTH_MAX))
     if mapping is not None:
-        found += [one for one in mistakes(mapping) if one.at or one.to not in unfilled]
-    return mapping, with_lines(text_of(path.read_bytes()), found)
+        found += [one for one in validate_mapping(mapping) if one.at or one.to not in unfilled]
+    return mapping, add_line_numbers(decode_text(path.read_bytes()), found)
 
 
 def _table(path: Path, shipped: Path | None, depth: int) -> dict[str, Any]:
     """Load a mapping's TOML table, merged with the files that it extends."""
     try:
-        own = toml_of(path.read_bytes())
+        own = parse_toml(path.read_bytes())
     except OSError as error:
-        raise MappingError(unreadable(path, error)) from error
+        raise MappingError(describe_read_error(path, error)) from error
     except ValueError as error:
         raise MappingError(f"{path}: {error}") from error
     name = own.pop(EXTENDS, None)
@@ -68,7 +70,7 @@ def _table(path: Path, shipped: Path | None, depth: int) -> dict[str, Any]:
         if fault := next(_find_type_faults(table), ""):
             raise MappingError(f"{file}: {fault}")
     try:
-        return extended(other, own)
+        return merge_mappings(other, own)
     except ExtensionError as error:
         raise MappingError(f"{path}, which builds on {name}: {error}") from error
 

@@ -3,13 +3,13 @@
 from decimal import Decimal, InvalidOperation
 from functools import cached_property
 
-from adapters.mapping.paths import Getter, Tree, getter, parse_path
-from adapters.mapping.places import Place, Rule
+from adapters.mapping.paths import Getter, Tree, compile_getter, parse_path
+from adapters.mapping.rule_base import MappingModel, Place
 
 NOTHING = Decimal(0)
 
 
-class FillsRule(Rule):
+class FillsRule(MappingModel):
     """The native paths of an order's quantities, to detect partial fills. Non-numbers count as zero.
 
     done: the quantity in this message. ordered, before, left: the order's total, the quantity executed before
@@ -24,7 +24,7 @@ class FillsRule(Rule):
     @cached_property
     def _getters(self) -> tuple[Getter, ...]:
         places = (self.done, self.ordered, self.before, self.left)
-        return tuple(getter(parse_path(place)) for place in places)
+        return tuple(compile_getter(parse_path(place)) for place in places)
 
     def is_fill(self, native: Tree) -> bool:
         """Return whether a message reports only part of its order.

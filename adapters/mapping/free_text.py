@@ -5,7 +5,7 @@ The client's original bytes stay unchanged in the store.
 
 import re
 
-from adapters.characters import UndecodableError, text_of
+from adapters.charsets import UndecodableError, decode_text
 from canonical.identifiers import INVISIBLE, REMARK_CHARACTERS_MAX
 
 _LINE_END = re.compile("\r\n|[\r\x0b\x0c\x85\u2028\u2029]")
@@ -14,7 +14,7 @@ _NO_TEXT = re.compile("[\ud800-\udfff]")  # bytes that are not in the set that t
 _CUT = "..."
 
 
-def readable(remark: str) -> str:
+def sanitize_remark(remark: str) -> str:
     """Strip control and invisible characters from a remark, and truncate it with "..." if too long."""
     if _NO_TEXT.search(remark):
         remark = _guessed(remark)
@@ -28,6 +28,6 @@ def readable(remark: str) -> str:
 def _guessed(remark: str) -> str:
     """The text in the character set that its bytes look like."""
     try:
-        return text_of(remark.encode("utf-8", "surrogateescape"))
+        return decode_text(remark.encode("utf-8", "surrogateescape"))
     except (UndecodableError, UnicodeEncodeError):
         return _NO_TEXT.sub("\N{REPLACEMENT CHARACTER}", remark)

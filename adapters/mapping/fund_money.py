@@ -8,7 +8,7 @@ from canonical.settlement.instruction import Movement
 from canonical.trade import FundFigures, Side
 
 
-def gross(value: Any, _: object) -> str:
+def write_gross(value: Any, _: object) -> str:
     """Format a single-fund confirmation's gross amount: as given, else derived from net and charges.
 
     The inverse of the net amount's definition (FIX 154), so it is exact. A buy's net holds the charges, a
@@ -24,18 +24,18 @@ def gross(value: Any, _: object) -> str:
     return plain(figures.net.amount - charges)
 
 
-def gross_above_zero(value: Any, _: object) -> str | None:
+def write_nonnegative_gross(value: Any, _: object) -> str | None:
     """Format a fund's gross amount; None if a wrong net amount makes it negative."""
-    text = gross(value, None)
+    text = write_gross(value, None)
     return None if text.startswith("-") else text
 
 
-def size(value: Any, _: object) -> str:
+def write_unsigned_amount(value: Any, _: object) -> str:
     """Format an amount of money without its sign; the direction is written separately."""
     return plain(abs(value["amount"]))
 
 
-def flow(value: Any, _: object) -> str:
+def write_cash_direction(value: Any, _: object) -> str:
     """Return "pays" or "receives" for a fund's net amount: after a small sale the fund may pay.
 
     For a settlement instruction, the direction is that of the instructing firm.

@@ -10,8 +10,8 @@ from collections.abc import Mapping as ReadOnly
 from typing import Any
 
 from adapters.format import Fields, Format
-from adapters.mapping.mapping import write
-from adapters.mapping.paths import Tree, first
+from adapters.mapping.mapping import write_native
+from adapters.mapping.paths import Tree, get_first
 from adapters.mapping.rules import FieldRule, MappingFile
 from adapters.mapping.write import LOST, native_text
 from canonical.base import Canonical
@@ -21,12 +21,12 @@ _SHORT = {"alias": {}, "identifier": {}, "alias_of_own": {"to": ("reference",)}}
 _OWN_NAMES = ("id", "@part", "@copy")  # of what is sent, which nobody knows by another name
 
 
-def losses(
+def find_losses(
     mapping: MappingFile, value: Canonical, beside: ReadOnly[str, Any], codec: Format
 ) -> Iterator[tuple[str, str, str]]:
     """Yield (field, intended value, explanation) for content lost or altered by writing `value`."""
     told, whole = (
-        write(each, value, {**beside, LOST: "Y"}) for each in (mapping, _with_whole_names(mapping))
+        write_native(each, value, {**beside, LOST: "Y"}) for each in (mapping, _with_whole_names(mapping))
     )
     if told:
         yield from _left_out(mapping, value.model_dump(mode="python", exclude_none=True))
@@ -35,7 +35,7 @@ def losses(
         if isinstance(lost, str) and lost:
             yield "", "", lost
         for rule in _naming(mapping):
-            short, name = (first(fields, rule.at_paths[0]) for fields in (one.fields, other.fields))
+            short, name = (get_first(fields, rule.at_paths[0]) for fields in (one.fields, other.fields))
             if short and short != name:
                 yield rule.at[0], str(name), f"stands there as {short}"
         read = codec.decode(codec.encode((one,)))  # several where it is too long for one
@@ -50,7 +50,7 @@ def _left_out(mapping: MappingFile, document: Tree) -> Iterator[tuple[str, str, 
     for rule in mapping.field:
         if rule.convert != "fitting" or not all(each.holds(document) for each in rule.write_conditions):
             continue
-        name = next((found for path in rule.to_paths if (found := first(document, path))), None)
+        name = next((found for path in rule.to_paths if (found := get_first(document, path))), None)
         if name is not None and native_text(rule, name) is None:
             yield rule.at[0], str(name), "is left out: there is room for 16 characters of SWIFT's set X"
 

@@ -1,7 +1,7 @@
 """Translates between native and canonical messages according to a mapping file.
 
-`read` turns native messages into canonical ones, or into problems. `write` does the reverse. Violations of
-the canonical model are reported at the native field that caused them.
+`read_native` turns native messages into canonical ones, or into problems. `write_native` does the reverse.
+Violations of the canonical model are reported at the native field that caused them.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -13,17 +13,17 @@ from typing import cast
 from pydantic import TypeAdapter, ValidationError
 
 from adapters.bounded_problem import build_problem
-from adapters.format import Decoded
-from adapters.mapping.free_text import readable
-from adapters.mapping.layout_faults import faults_of, problem_at
-from adapters.mapping.material_fields import unread_material_fields, without_consequences
-from adapters.mapping.objections import explained
-from adapters.mapping.parts import gather, is_head_of_several, matters, own_problems
-from adapters.mapping.paths import ABSENT, PRESENT, Tree, first, parse_path
-from adapters.mapping.read import LINE, Given, MessageReading
-from adapters.mapping.rules import Level, MappingFile, SaysRule
-from adapters.mapping.spelling import respelt, with_values
-from adapters.mapping.write import write
+from adapters.format import NativeMessage
+from adapters.mapping.canonical_errors import build_native_problem, validate_document
+from adapters.mapping.free_text import sanitize_remark
+from adapters.mapping.material_fields import drop_follow_on_problems, unread_material_fields
+from adapters.mapping.multipart import is_head_of_several, is_relevant, own_problems, read_parts
+from adapters.mapping.objections import prefer_format_errors
+from adapters.mapping.paths import ABSENT, PRESENT, Tree, get_first, parse_path
+from adapters.mapping.read import LINE, MessageReading, ReadContext
+from adapters.mapping.rules import MappingFile, RuleLevel, SaysRule
+from adapters.mapping.spelling_variants import clear_null_markers, normalize_spelling
+from adapters.mapping.write import write_native
 from canonical.identifiers import Reference
 from canonical.message import CLASSES, Kind, Message, part_reference
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
@@ -38,13 +38,13 @@ __all__ = [
     "RAW",
     "SENDER",
     "ZONE",
-    "Complete",
-    "Given",
-    "Read",
-    "located",
-    "read",
-    "reference_in",
-    "write",
+    "Completer",
+    "MappingResult",
+    "ReadContext",
+    "locate_problems",
+    "read_native",
+    "read_reference",
+    "write_native",
 ]
 
 SENDER = "@sender"  # the LEI of the institution that speaks
@@ -58,7 +58,7 @@ RAW = "@raw"  # the digest of the raw bytes: a reference for messages that have 
 # Fields that messages of one native message have in common.
 _SHARED = frozenset(("block", "broker", "investor", "links", "terms"))
 
-Complete = Callable[[Tree], Sequence[Problem]]
+Completer = Callable[[Tree], Sequence[Problem]]
 """A callback that fills in missing canonical values and returns problems at canonical paths."""
 
 
@@ -75,7 +75,7 @@ _REFERENCE: TypeAdapter[str] = TypeAdapter(Reference)
 
 
 @dataclass(frozen=True, slots=True)
-class Read:
+class MappingResult:
     """The canonical messages read from a native message, or the problems that reject it.
 
     With neither, the message has nothing for the ledger, as with a partial fill. reference, trade_date: empty
@@ -90,85 +90,91 @@ class Read:
     document: Tree = field(default_factory=dict, repr=False)
 
 
-def read(
+def read_native(
     mapping: MappingFile,
-    parts: Sequence[Decoded],
-    given: Given,
-    complete: Complete = LEFT,
+    parts: Sequence[NativeMessage],
+    given: ReadContext,
+    complete: Completer = LEFT,
     *,
-    head: Decoded | None = None,
-) -> Read:
+    head: NativeMessage | None = None,
+) -> MappingResult:
     """Map one native message, or the parts of one with the head first, to canonical messages.
 
     complete: fills in values that the sender omitted and that follow from the rest. head: the message that
     decides the message kinds, if `parts` holds only one of its parts.
     """
-    parts = [with_values(mapping, part) for part in parts]
-    head = with_values(mapping, head) if head else None
+    parts = [clear_null_markers(mapping, part) for part in parts]
+    head = clear_null_markers(mapping, head) if head else None
     found = _read(mapping, parts, given, complete, head or parts[0])
     if not found.problems:
         return found
-    spelt = [respelt(mapping, part) for part in parts]
+    spelt = [normalize_spelling(mapping, part) for part in parts]
     is_known = all(new is old for new, old in zip(spelt, parts, strict=True))
     return found if is_known else _read(mapping, spelt, given, complete, head or spelt[0])
 
 
 def _read(
-    mapping: MappingFile, parts: Sequence[Decoded], given: Given, complete: Complete, head: Decoded
-) -> Read:
+    mapping: MappingFile,
+    parts: Sequence[NativeMessage],
+    given: ReadContext,
+    complete: Completer,
+    head: NativeMessage,
+) -> MappingResult:
     says = tuple(rule for rule in mapping.says if rule.holds(head.fields))
     kinds = tuple(rule.kind for rule in says)
     if not kinds and mapping.otherwise_silent:
-        return Read((), (), "", None, ())
+        return MappingResult((), (), "", None, ())
     wanted = _wanted(says or mapping.says)
-    reading = gather(mapping, parts, given, wanted)
+    reading = read_parts(mapping, parts, given, wanted)
     problems: tuple[Problem, ...] = ()
     messages: tuple[Message, ...] = ()
     unread = unread_material_fields(mapping, kinds, parts, given)
     if not unread and not reading.problems and not _complete(mapping, reading.document, complete):
         messages = _messages(says, reading.document)
     if not messages:
-        reading = gather(mapping, parts, given, wanted, traced=True)
+        reading = read_parts(mapping, parts, given, wanted, traced=True)
         unread = unread_material_fields(mapping, kinds, parts, given, reading.problems)
         reading.problems[:0] = unread
         for found in _complete(mapping, reading.document, complete):
-            problem = problem_at(mapping, reading, found.field, found.rule, found.text)
+            problem = build_native_problem(mapping, reading, found.field, found.rule, found.text)
             reading.problems.append(problem.model_copy(update={"path": found.path}))
-        problems = without_consequences(_problems(mapping, kinds, reading, parts), unread)
+        problems = drop_follow_on_problems(_problems(mapping, kinds, reading, parts), unread)
         messages = () if problems else _messages(says, reading.document)
     document = reading.document
-    return Read(messages, problems, reference_in(document), _trade_date(document), kinds, document)
+    return MappingResult(messages, problems, read_reference(document), _trade_date(document), kinds, document)
 
 
-def _complete(mapping: MappingFile, document: Tree, complete: Complete) -> Sequence[Problem]:
+def _complete(mapping: MappingFile, document: Tree, complete: Completer) -> Sequence[Problem]:
     """Complete a document; what the mapping has noted in it for that alone goes."""
     problems = complete(document)
     _drop_notes(mapping, document)
     return problems
 
 
-def _drop_notes(rules: Level, tree: Tree) -> None:
+def _drop_notes(rules: RuleLevel, tree: Tree) -> None:
     for name in rules.note_names:
         tree.pop(name, None)
     for get, name in rules.note_places:
         part = get(tree)
         if isinstance(part, dict):
             part.pop(name, None)
-    for get, name, group in rules.noting_groups:
+    for get, name, group in rules.groups_with_notes:
         part = get(tree)
         for entry in part.get(name, ()) if isinstance(part, dict) else ():
             _drop_notes(group, entry)
 
 
-def located(
-    mapping: MappingFile, parts: Sequence[Decoded], given: Given, problems: Sequence[Problem]
+def locate_problems(
+    mapping: MappingFile, parts: Sequence[NativeMessage], given: ReadContext, problems: Sequence[Problem]
 ) -> tuple[Problem, ...]:
     """Restate problems found later at canonical paths in terms of the sender's native fields."""
     if not problems:  # to map a message with its places takes ten times as long as to read it
         return ()
-    parts = [with_values(mapping, part) for part in parts]
-    reading = gather(mapping, parts, given, _wanted(mapping.says), traced=True)
-    found = (problem_at(mapping, reading, p.path.replace(".", "/"), p.rule, p.text) for p in problems)
+    parts = [clear_null_markers(mapping, part) for part in parts]
+    reading = read_parts(mapping, parts, given, _wanted(mapping.says), traced=True)
+    found = (
+        build_native_problem(mapping, reading, p.path.replace(".", "/"), p.rule, p.text) for p in problems
+    )
     return tuple(_once(found, parts[0]))
 
 
@@ -208,12 +214,12 @@ def _about(kind: Kind, document: Tree) -> Tree:
     """The part of `document` that a message of `kind` holds."""
     names = _NAMES[kind]
     found = {name: value for name, value in document.items() if name in names}
-    if isinstance(remark := found.pop(_REMARKS, None), str) and (text := readable(remark)):
+    if isinstance(remark := found.pop(_REMARKS, None), str) and (text := sanitize_remark(remark)):
         found[_REMARKS] = text
     return found
 
 
-def reference_in(document: Tree) -> str:
+def read_reference(document: Tree) -> str:
     """Return the reference of a mapped document; empty if it is missing or invalid."""
     try:
         return _REFERENCE.validate_python(document.get("reference"))
@@ -227,11 +233,11 @@ def _trade_date(document: Tree) -> date | None:
 
 
 def _problems(
-    mapping: MappingFile, kinds: Sequence[Kind], reading: MessageReading, parts: Sequence[Decoded]
+    mapping: MappingFile, kinds: Sequence[Kind], reading: MessageReading, parts: Sequence[NativeMessage]
 ) -> tuple[Problem, ...]:
     """Collect all problems in rule order, without duplicates."""
-    found = [problem for problem in reading.problems if matters(problem, reading.wanted)]
-    unsaid = () if kinds else tuple(_nothing_said(mapping, parts[0]))
+    found = [problem for problem in reading.problems if is_relevant(problem, reading.wanted)]
+    unsaid = () if kinds else tuple(_unsupported_variant(mapping, parts[0]))
     found += unsaid
     # What it has to say instead needs its fields too, if it is a message at all.
     for kind in kinds or (() if parts[0].problems else [says.kind for says in mapping.says[:1]]):
@@ -240,11 +246,13 @@ def _problems(
     rule = mapping.parts
     if rule is not None and [is_head_of_several(rule, part) for part in parts] == [True]:
         found = list(own_problems(rule, found, is_head=True, knows_head=True)) or found
-    told = explained(mapping, _in_usual_currency(mapping, found, parts[0]), parts[0])
+    told = prefer_format_errors(mapping, _in_usual_currency(mapping, found, parts[0]), parts[0])
     return tuple(_once(told, parts[0]))[:PROBLEMS_PER_MESSAGE_MAX]
 
 
-def _in_usual_currency(mapping: MappingFile, problems: Sequence[Problem], head: Decoded) -> list[Problem]:
+def _in_usual_currency(
+    mapping: MappingFile, problems: Sequence[Problem], head: NativeMessage
+) -> list[Problem]:
     """Add to decimal errors the hint that the message omits its currency, where it does."""
     usual, at = mapping.currency.default, mapping.currency.at
     if not usual or not at or mapping.currency.get(head.fields):
@@ -258,7 +266,7 @@ def _in_usual_currency(mapping: MappingFile, problems: Sequence[Problem], head: 
     ]
 
 
-def _once(problems: Iterable[Problem], head: Decoded) -> Iterable[Problem]:
+def _once(problems: Iterable[Problem], head: NativeMessage) -> Iterable[Problem]:
     """Drop problems that repeat the rule and field of an earlier one.
 
     Lines count only for the rows of a file. Elsewhere a format may give an element's line, and a mapping its
@@ -283,10 +291,10 @@ def _layout_problems(
     holding = {holder for place in broken for holder in _holders(place)}
     fields = CLASSES[kind].model_fields
     parts: Tree = {name: {} for name in _PARTS if name in fields and fields[name].is_required()}
-    for place, rule, text in faults_of(kind, {**parts, **_about(kind, reading.document)}):
+    for place, rule, text in validate_document(kind, {**parts, **_about(kind, reading.document)}):
         is_explained = place in holding or not broken.isdisjoint(_holders(place))
         if not is_explained and not (rule is Rule.REQUIRED and _waits(mapping, place, known)):
-            yield problem_at(mapping, reading, place, rule, text)
+            yield build_native_problem(mapping, reading, place, rule, text)
 
 
 def _waits(mapping: MappingFile, place: str, known: Sequence[Problem]) -> bool:
@@ -309,7 +317,7 @@ def _holders(place: str) -> Iterator[str]:
         place = place.rpartition("/")[0]
 
 
-def _nothing_said(mapping: MappingFile, head: Decoded) -> Iterator[Problem]:
+def _unsupported_variant(mapping: MappingFile, head: NativeMessage) -> Iterator[Problem]:
     """Yield a problem for each unmet condition of the mapping's main message kind.
 
     A value that is valid for another kind is reported only if nothing else is wrong.
@@ -323,7 +331,7 @@ def _nothing_said(mapping: MappingFile, head: Decoded) -> Iterator[Problem]:
     unmet = [c for c in mapping.says[0].conditions if not c.holds(head.fields)]
     fitting = {c.place for says in mapping.says for c in says.conditions if c.holds(head.fields)}
     for condition in [c for c in unmet if c.place not in fitting] or unmet[:1]:
-        value = first(head.fields, parse_path(condition.place))
+        value = get_first(head.fields, parse_path(condition.place))
         codes = _listed(_handled(mapping, condition.place, head))
         yield build_problem(
             field=condition.place,
@@ -334,7 +342,7 @@ def _nothing_said(mapping: MappingFile, head: Decoded) -> Iterator[Problem]:
         )
 
 
-def _handled(mapping: MappingFile, place: str, head: Decoded) -> list[str]:
+def _handled(mapping: MappingFile, place: str, head: NativeMessage) -> list[str]:
     """The codes that may stand at a place: of what is mainly said, and of all else that fits the message."""
     main = mapping.says[0]
     fitting = [

@@ -12,14 +12,21 @@ from itertools import islice
 from typing import Any, Final
 
 from adapters.bounded_problem import build_problem
-from adapters.format import Decoded
-from adapters.mapping.converters import texts_in
+from adapters.format import NativeMessage
+from adapters.mapping.converters import flatten_text
 from adapters.mapping.field_classes import FieldClasses, MaterialFields, field_classes, overlaps
-from adapters.mapping.field_readers import FieldReader, field_readers, is_always_read
-from adapters.mapping.paths import PlaceCondition, Tree, all_getter, conditions_of, find, parse_path
-from adapters.mapping.read import Given
+from adapters.mapping.field_readers import FieldReader, is_always_read, list_field_readers
+from adapters.mapping.paths import (
+    FieldCondition,
+    Tree,
+    compile_all_getter,
+    find,
+    parse_conditions,
+    parse_path,
+)
+from adapters.mapping.read import ReadContext
 from adapters.mapping.rules import PARENT, MappingFile
-from adapters.mapping.steps import currency_code
+from adapters.mapping.steps import normalize_currency
 from adapters.messages import CodedText
 from canonical.amounts import total
 from canonical.currencies import MINOR_UNITS
@@ -41,8 +48,8 @@ Values = Callable[[Tree], list[Any]]
 def unread_material_fields(
     mapping: MappingFile,
     kinds: Sequence[Kind],
-    parts: Sequence[Decoded],
-    given: Given,
+    parts: Sequence[NativeMessage],
+    given: ReadContext,
     known: Sequence[Problem] = (),
 ) -> list[Problem]:
     """List a rejection for each field that affects the trade but that the mapping does not read.
@@ -64,7 +71,7 @@ def unread_material_fields(
             problems += (
                 build_problem(
                     field=prefix + place,
-                    value=texts_in(value),
+                    value=flatten_text(value),
                     rule=Rule.UNSUPPORTED,
                     text=CodedText(cause),
                     line=part.line,
@@ -74,7 +81,7 @@ def unread_material_fields(
     return problems[:PROBLEMS_PER_MESSAGE_MAX]
 
 
-def without_consequences(problems: Sequence[Problem], unread: Sequence[Problem]) -> tuple[Problem, ...]:
+def drop_follow_on_problems(problems: Sequence[Problem], unread: Sequence[Problem]) -> tuple[Problem, ...]:
     """Drop the problems that only follow from unread material fields, and would name a false cause.
 
     A net amount does not add up without an unread charge, and the code of a loan is no unknown side.
@@ -112,10 +119,10 @@ class _Check:
     get: Values = field(compare=False)
     neutral: frozenset[str | Decimal]
     others: tuple[tuple[bool, Values], ...]
-    when: tuple[tuple[bool, PlaceCondition], ...]
-    unless: tuple[tuple[bool, PlaceCondition], ...]
+    when: tuple[tuple[bool, FieldCondition], ...]
+    unless: tuple[tuple[bool, FieldCondition], ...]
     readers: tuple[FieldReader, ...]
-    read_if: tuple[tuple[PlaceCondition, ...], ...]
+    read_if: tuple[tuple[FieldCondition, ...], ...]
 
     def offends(self, mapping: MappingFile, message: Tree, level: Tree) -> bool:
         """Return whether the field is material in one entry of its holder, and may be unread."""
@@ -140,8 +147,9 @@ class _Check:
             return re.fullmatch(fields.pattern, text) is not None
         if _CURRENCY in fields.equals:
             own = mapping.currency.get(message) or mapping.currency.default
-            own = currency_code(own) if isinstance(own, str) else ""
-            return own in MINOR_UNITS and currency_code(value) != own  # a wrong one is reported elsewhere
+            own = normalize_currency(own) if isinstance(own, str) else ""
+            # a wrong one is reported elsewhere
+            return own in MINOR_UNITS and normalize_currency(value) != own
         return not self.neutral or _comparable(text) not in self.neutral
 
 
@@ -177,7 +185,7 @@ class _Holder:
 def _for_name(check: _Check, name: str) -> _Check:
     """Turn the check of "19?/amount" into that of one qualifier."""
     at = name + check.at.partition(_ANY)[2]
-    return replace(check, at=at, get=all_getter(parse_path(at)))
+    return replace(check, at=at, get=compile_all_getter(parse_path(at)))
 
 
 def _topics(mapping: MappingFile, problems: Sequence[Problem]) -> set[str]:
@@ -226,7 +234,7 @@ def _repeats(values: Sequence[Any], others: Sequence[Any]) -> bool:
     """Return whether two lists say the same: one value throughout, or numbers with the same total."""
     if not others:
         return False
-    own, other = ([_comparable(texts_in(each)) for each in side] for side in (values, others))
+    own, other = ([_comparable(flatten_text(each)) for each in side] for side in (values, others))
     numbers = [[each for each in side if isinstance(each, Decimal)] for side in (own, other)]
     if numbers == [own, other] and total(numbers[0]) == total(numbers[1]):
         return True
@@ -239,7 +247,7 @@ def _comparable(text: str) -> str | Decimal:
 
 def _prepare(mapping: MappingFile, scope: str) -> list[_Holder]:
     """Prepare the checks of the fields that the mapping does not always read or ignore."""
-    classes, all_readers = field_classes(mapping.format), list(field_readers(mapping))
+    classes, all_readers = field_classes(mapping.format), list(list_field_readers(mapping))
     holders: dict[str, _Holder] = {}
     places = [(fields, *place) for fields in classes.material for place in classes.places(fields)]
     for order, (fields, holder, at) in enumerate(places):
@@ -250,7 +258,7 @@ def _prepare(mapping: MappingFile, scope: str) -> list[_Holder]:
         is_settled = _is_ignored(mapping, whole, at) or is_always_read(whole, readers, assumed)
         if is_settled or fields.scope not in ("trade", scope):
             continue
-        entries = all_getter(parse_path(holder)) if holder else None
+        entries = compile_all_getter(parse_path(holder)) if holder else None
         own = holders.setdefault(holder, _Holder(entries))
         check = _check(order, fields, holder, at, readers)
         if is_wildcard:
@@ -275,9 +283,9 @@ def _check(
         fields,
         holder,
         at,
-        all_getter(parse_path(at)),
+        compile_all_getter(parse_path(at)),
         frozenset(map(_comparable, fields.neutral)),
-        tuple((place.startswith("/"), all_getter(parse_path(place.lstrip("/")))) for place in others),
+        tuple((place.startswith("/"), compile_all_getter(parse_path(place.lstrip("/")))) for place in others),
         _conditions(fields.when),
         _conditions(fields.unless),
         tuple(readers),
@@ -285,7 +293,7 @@ def _check(
     )
 
 
-def _message_conditions(readers: Sequence[FieldReader], place: str) -> Iterator[tuple[PlaceCondition, ...]]:
+def _message_conditions(readers: Sequence[FieldReader], place: str) -> Iterator[tuple[FieldCondition, ...]]:
     """Yield the conditions of each rule that reads all of `place` depending on the message's fields alone."""
     for reader in readers:
         conditions = reader.message_conditions
@@ -294,8 +302,8 @@ def _message_conditions(readers: Sequence[FieldReader], place: str) -> Iterator[
             yield conditions
 
 
-def _conditions(table: dict[str, tuple[str, ...]]) -> tuple[tuple[bool, PlaceCondition], ...]:
-    parsed = conditions_of({place.lstrip("/"): values for place, values in table.items()})
+def _conditions(table: dict[str, tuple[str, ...]]) -> tuple[tuple[bool, FieldCondition], ...]:
+    parsed = parse_conditions({place.lstrip("/"): values for place, values in table.items()})
     return tuple(zip((place.startswith("/") for place in table), parsed, strict=True))
 
 

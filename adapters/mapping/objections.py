@@ -7,10 +7,10 @@ import re
 from collections.abc import Iterator, Sequence
 from operator import itemgetter
 
-from adapters.format import Decoded
+from adapters.format import NativeMessage
 from adapters.mapping.paths import parse_path
-from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, Level, MappingFile
-from adapters.mapping.unused import unused
+from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, MappingFile, RuleLevel
+from adapters.mapping.unused_fields import find_unused_fields
 from canonical.problems import Problem, Rule
 
 # Rules about one field alone, which a format can put into better words. Sums and dates concern several.
@@ -21,7 +21,7 @@ _ENTRY = re.compile(r"\[[^\]]*\]")
 _LATER = re.compile(r"([^/\[]+)\[(?!1\])\d+\]")  # an entry behind the first
 
 
-def doubted(mapping: MappingFile, decoded: Decoded) -> list[Problem]:
+def find_relevant_doubts(mapping: MappingFile, decoded: NativeMessage) -> list[Problem]:
     """Return the problems about ambiguous fields that the mapping reads; these reject the message."""
     if not decoded.doubts:
         return []
@@ -34,7 +34,9 @@ def doubted(mapping: MappingFile, decoded: Decoded) -> list[Problem]:
     ]
 
 
-def explained(mapping: MappingFile, problems: Sequence[Problem], head: Decoded) -> list[Problem]:
+def prefer_format_errors(
+    mapping: MappingFile, problems: Sequence[Problem], head: NativeMessage
+) -> list[Problem]:
     """Replace each mapping problem by the format's more precise error for the same field, if any.
 
     Replaced problems come first, in message order. If a field is present but the mapping misses it because of
@@ -60,14 +62,14 @@ def explained(mapping: MappingFile, problems: Sequence[Problem], head: Decoded) 
     return [problem for _, problem in sorted(told, key=itemgetter(0))]
 
 
-def passed_over(mapping: MappingFile, decoded: Decoded) -> Sequence[Problem]:
+def list_ignored_problems(mapping: MappingFile, decoded: NativeMessage) -> Sequence[Problem]:
     """List the format's findings that did not reject a message, except custom tags that are mapped."""
     read = frozenset(_places_read(mapping))
     doubts = [each for each in decoded.doubts if _bare(each.field) not in read]
     objections = (
         e for e in decoded.objections if e.rule is not Rule.UNKNOWN_FIELD or _bare(e.field) not in read
     )
-    return [*doubts, *objections, *(unused(mapping, decoded) if mapping.tells_unused else ())]
+    return [*doubts, *objections, *(find_unused_fields(mapping, decoded) if mapping.tells_unused else ())]
 
 
 def _first(place: str) -> str:
@@ -80,7 +82,7 @@ def _bare(place: str) -> str:
     return _ENTRY.sub("", place)
 
 
-def _places_read(rules: Level, holder: str = "") -> Iterator[str]:
+def _places_read(rules: RuleLevel, holder: str = "") -> Iterator[str]:
     """Yield the native paths that the rules read, and their parents. holder: their prefix, "78/"."""
     if isinstance(rules, MappingFile):
         yield from (
@@ -124,7 +126,7 @@ def _holding(at: str) -> Iterator[str]:
         yield from ("/".join((*names, *test.names)) for test in step.tests)
 
 
-def _beside(rules: Level, holder: str = "") -> dict[str, tuple[str, ...]]:
+def _beside(rules: RuleLevel, holder: str = "") -> dict[str, tuple[str, ...]]:
     """Map each native path to the names of the qualifier fields beside it."""
     found = {
         _bare(holder + at): tuple(name for name in _looked_at(rule) if "/" not in name)

@@ -29,7 +29,7 @@ _EXCLUDING = re.compile(r"\[[^\]=!]+!=[^\]]*\]")
 
 
 @dataclass(frozen=True, slots=True)
-class Test:
+class EntryFilter:
     """A filter in a path, such as `452=1`, that selects list entries. names: the path in an entry."""
 
     names: tuple[str, ...]
@@ -50,7 +50,7 @@ class Test:
         """Whether the filter is a simple equality test on a direct field of the entry."""
         return self.equal and len(self.names) == 1
 
-    def passed(self, entries: Sequence[Any]) -> list[Any]:
+    def select(self, entries: Sequence[Any]) -> list[Any]:
         """Return the entries that pass the filter."""
         if len(self.names) > 1:
             return [entry for entry in entries if self.holds(entry)]
@@ -60,7 +60,7 @@ class Test:
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class PathSegment:
     """One segment of a field path: a name, with an optional index or entry filters.
 
     chooses: whether it has an index or filter, and so selects list entries.
@@ -68,7 +68,7 @@ class Step:
 
     name: str
     index: int | None = None
-    tests: tuple[Test, ...] = ()
+    tests: tuple[EntryFilter, ...] = ()
     chooses: bool = field(init=False)
 
     def __post_init__(self) -> None:
@@ -82,10 +82,10 @@ class Step:
         if self.index is not None:
             return found[self.index : self.index + 1]
         for test in self.tests:
-            found = test.passed(found)
+            found = test.select(found)
         return found
 
-    def chosen(self, value: Any) -> Iterator[Found]:
+    def locate_entries(self, value: Any) -> Iterator[Found]:
         """Yield each selected entry with its concrete path, such as "453[2]"."""
         if not isinstance(value, _LISTS):
             yield from ((self.name, entry) for entry in self.entries(value))
@@ -95,14 +95,14 @@ class Step:
                 yield f"{self.name}[{number + 1}]", entry
 
 
-Path = tuple[Step, ...]
+Path = tuple[PathSegment, ...]
 
 ABSENT = ""  # as a value of a condition: nothing stands there
 PRESENT = "*"  # anything stands there
 
 
 @dataclass(frozen=True, slots=True)
-class PlaceCondition:
+class FieldCondition:
     """A condition that a field has one of `values`, which may include ABSENT and PRESENT."""
 
     place: str
@@ -129,10 +129,11 @@ def _without_zeros(text: str) -> str:
     return whole if point and whole.isdecimal() and not fraction.strip("0") else text
 
 
-def conditions_of(table: dict[str, tuple[str, ...]]) -> tuple[PlaceCondition, ...]:
+def parse_conditions(table: dict[str, tuple[str, ...]]) -> tuple[FieldCondition, ...]:
     """Parse a mapping's `{ path = [values] }` table. Raises ValueError for an invalid path."""
     return tuple(
-        PlaceCondition(place, getter(parse_path(place)), frozenset(values)) for place, values in table.items()
+        FieldCondition(place, compile_getter(parse_path(place)), frozenset(values))
+        for place, values in table.items()
     )
 
 
@@ -150,21 +151,21 @@ def parse_path(text: str) -> Path:
     return tuple(steps)
 
 
-def _step(name: str, chooser: str | None) -> Step:
+def _step(name: str, chooser: str | None) -> PathSegment:
     if chooser is None:
-        return Step(name)
+        return PathSegment(name)
     if chooser.isdecimal():
-        return Step(name, index=int(chooser))
-    tests = [Test(tuple(_PART.split(m[1])), m[2] == "=", m[3]) for m in _TEST.finditer(chooser)]
+        return PathSegment(name, index=int(chooser))
+    tests = [EntryFilter(tuple(_PART.split(m[1])), m[2] == "=", m[3]) for m in _TEST.finditer(chooser)]
     if not tests or _TEST.sub("", chooser):
         raise ValueError(f"not a choice of entries: [{chooser}]")
-    return Step(name, tests=tuple(tests))
+    return PathSegment(name, tests=tuple(tests))
 
 
 def find(tree: Tree, path: Path) -> Iterator[Found]:
     """Yield every value at `path` in a field tree, in order, each after its concrete path."""
     step, rest = path[0], path[1:]
-    for place, value in step.chosen(tree.get(step.name)):
+    for place, value in step.locate_entries(tree.get(step.name)):
         if not rest:
             yield place, value
         elif isinstance(value, dict):
@@ -172,7 +173,7 @@ def find(tree: Tree, path: Path) -> Iterator[Found]:
                 yield f"{place}/{below}", found
 
 
-def replaced(tree: Tree, path: Path, old: str, new: str) -> Tree:
+def replace_text(tree: Tree, path: Path, old: str, new: str) -> Tree:
     """Return a copy of `tree` with each text `old` at `path` replaced by `new`, ignoring filters."""
     step, rest = path[0], path[1:]
 
@@ -180,7 +181,7 @@ def replaced(tree: Tree, path: Path, old: str, new: str) -> Tree:
         if isinstance(value, list):
             return [inside(entry) for entry in value]
         if rest:
-            return replaced(value, rest, old, new) if isinstance(value, dict) else value
+            return replace_text(value, rest, old, new) if isinstance(value, dict) else value
         return new if value == old else value
 
     return {name: inside(value) if name == step.name else value for name, value in tree.items()}
@@ -194,12 +195,12 @@ def without_exclusions(place: str) -> str:
 Getter = Callable[[Tree], Any]
 
 
-def first(tree: Tree, path: Path) -> Any:
+def get_first(tree: Tree, path: Path) -> Any:
     """Return the first value at `path` in a field tree; None if there is none."""
-    return getter(path)(tree)
+    return compile_getter(path)(tree)
 
 
-def getter(path: Path) -> Getter:
+def compile_getter(path: Path) -> Getter:
     """Compile a path into a function that returns the first value at that path in a field tree."""
     if len(path) == 1 and not path[0].chooses:
         return _plain_getter(path[0].name)
@@ -209,10 +210,10 @@ def getter(path: Path) -> Getter:
     return _deep_getter([step.name for step in path[:-1]], path[-1].name, found)
 
 
-def all_getter(path: Path) -> Callable[[Tree], list[Any]]:
+def compile_all_getter(path: Path) -> Callable[[Tree], list[Any]]:
     """Compile a path into a function that returns all values at that path in a field tree."""
     step, rest = path[0], path[1:]
-    name, below = step.name, all_getter(rest) if rest else None
+    name, below = step.name, compile_all_getter(rest) if rest else None
 
     def get(tree: Tree) -> list[Any]:
         value = tree.get(name)
@@ -256,7 +257,7 @@ def _deep_getter(parts: list[str], last: str, in_lists: Getter) -> Getter:
 def _getter(path: Path) -> Getter:
     step, rest = path[0], path[1:]
     name = step.name
-    below = getter(rest) if rest else None
+    below = compile_getter(rest) if rest else None
     if below is not None and step.index is None and step.tests and all(test.plain for test in step.tests):
         return _chosen_getter(name, [(test.names[0], test.value) for test in step.tests], below)
 
@@ -308,15 +309,15 @@ def _first_in(entries: Sequence[Any], below: Getter | None) -> Any:
     return None
 
 
-def holder(path: Path) -> Getter:
+def compile_parent_getter(path: Path) -> Getter:
     """Compile a path into a function that returns the subtree containing its last segment."""
-    return getter(path[:-1]) if len(path) > 1 else lambda tree: tree
+    return compile_getter(path[:-1]) if len(path) > 1 else lambda tree: tree
 
 
 Setter = Callable[[Tree, Any], object]
 
 
-def setter(path: Path) -> Setter:
+def compile_setter(path: Path) -> Setter:
     """Compile a path into a function that sets a value at that path in a field tree."""
     if path[-1].chooses or any(step.tests for step in path):
         found = _is_in_chosen(path)
@@ -403,11 +404,11 @@ def put(tree: Tree, path: Path, value: Any) -> str:
     below = put(entries[number], rest, value)
     for test in step.tests:
         if test.equal and not test.holds(entries[number]):
-            put(entries[number], tuple(Step(name) for name in test.names), test.value)
+            put(entries[number], tuple(PathSegment(name) for name in test.names), test.value)
     return f"{step.name}/{number}/{below}"
 
 
-def _entry(entries: list[Tree], step: Step) -> int:
+def _entry(entries: list[Tree], step: PathSegment) -> int:
     """The number of the entry that `step` means, made where it is not there."""
     if step.index is not None:
         entries.extend({} for _ in range(step.index + 1 - len(entries)))

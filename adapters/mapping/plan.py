@@ -10,11 +10,20 @@ from dataclasses import dataclass
 from operator import itemgetter
 from typing import Any, TypeAlias
 
-from adapters.mapping.paths import ABSENT, PRESENT, Getter, Path, PlaceCondition, Tree, parse_path, setter
-from adapters.mapping.paths import Step as PathStep
-from adapters.mapping.paths import Test as EntryTest
-from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, Level
-from adapters.mapping.steps import Step, Test, compile_steps, straight_step
+from adapters.mapping.paths import (
+    ABSENT,
+    PRESENT,
+    EntryFilter,
+    FieldCondition,
+    Getter,
+    Path,
+    PathSegment,
+    Tree,
+    compile_setter,
+    parse_path,
+)
+from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, RuleLevel
+from adapters.mapping.steps import NativePredicate, ReadStep, build_direct_step, compile_steps
 
 Shape: TypeAlias = Any
 """Of a text: None, or the text itself where it is empty or chooses among entries. Of a part: its names, each
@@ -29,10 +38,10 @@ Chain: TypeAlias = tuple[str | int, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Plan:
+class ReadPlan:
     """The precomputed reading steps and groups for one message shape; a group's plan may be None."""
 
-    steps: tuple[Step, ...]
+    steps: tuple[ReadStep, ...]
     groups: tuple[tuple[GroupRule, "GroupPlan | None"], ...]
 
 
@@ -40,11 +49,11 @@ class Plan:
 class GroupPlan:
     """The precomputed reading of a repeating group: its conditions, and a getter and plan per entry."""
 
-    tests: tuple[Test, ...]
-    entries: tuple[tuple[Getter, Plan], ...]
+    tests: tuple[NativePredicate, ...]
+    entries: tuple[tuple[Getter, ReadPlan], ...]
 
 
-def shape_of(tree: Mapping[str, Any], choosing: AbstractSet[str]) -> Shape:
+def compute_shape(tree: Mapping[str, Any], choosing: AbstractSet[str]) -> Shape:
     """Return a hashable key for a field tree's structure. choosing: names whose values are included."""
     return tuple(
         [
@@ -58,13 +67,13 @@ def shape_of(tree: Mapping[str, Any], choosing: AbstractSet[str]) -> Shape:
 
 def _shape_within(value: Any, choosing: AbstractSet[str]) -> Shape:
     if value.__class__ is dict:
-        return shape_of(value, choosing)
+        return compute_shape(value, choosing)
     if value.__class__ is not list or len(value) > ENTRIES_MAX:
         return ANY
-    return (ENTRIES, *[shape_of(entry, choosing) for entry in value])
+    return (ENTRIES, *[compute_shape(entry, choosing) for entry in value])
 
 
-def plan_of(level: Level, shape: Shape) -> Plan:
+def build_plan(level: RuleLevel, shape: Shape) -> ReadPlan:
     """Build the reading plan of a level's rules for field trees of this shape."""
     rules = (rule for rule in level.field if rule.reads)
     steps = [_step(rule, step, shape) for rule, (_, step) in zip(rules, compile_steps(level), strict=True)]
@@ -73,7 +82,7 @@ def plan_of(level: Level, shape: Shape) -> Plan:
         for group in level.group
         if group.reads and _may_hold(group.conditions, shape)
     ]
-    return Plan(
+    return ReadPlan(
         tuple(step for step in steps if step is not None),
         tuple((group, plan) for group, plan in groups if plan is None or plan.entries),
     )
@@ -87,7 +96,7 @@ def _group_plan(group: GroupRule, shape: Shape) -> GroupPlan | None:
     parts = [(chain, _at(chain, shape)) for chain in chains]
     if any(inside == ANY for _, inside in parts):
         return None
-    entries = ((_follower(chain), plan_of(group, inside)) for chain, inside in parts if _is_part(inside))
+    entries = ((_follower(chain), build_plan(group, inside)) for chain, inside in parts if _is_part(inside))
     return GroupPlan(_open_tests(group.conditions, shape), tuple(entries))
 
 
@@ -117,7 +126,7 @@ def _chains(path: Path, shape: Shape) -> list[Chain] | None:
 _NOTHING = object()
 
 
-def _chosen(step: PathStep, below: Shape) -> list[tuple[Chain, Shape]] | None:
+def _chosen(step: PathSegment, below: Shape) -> list[tuple[Chain, Shape]] | None:
     """Return the entries that a path segment selects in a shape; None if values decide."""
     if below == ANY:
         return None
@@ -134,7 +143,7 @@ def _chosen(step: PathStep, below: Shape) -> list[tuple[Chain, Shape]] | None:
     return found
 
 
-def _passes(test: EntryTest, entry: Shape) -> bool | None:
+def _passes(test: EntryFilter, entry: Shape) -> bool | None:
     for name in test.names:
         if entry == ANY:
             return None
@@ -151,7 +160,7 @@ def _at(chain: Chain, shape: Shape) -> Shape:
     return shape
 
 
-def _holds(condition: PlaceCondition, shape: Shape) -> bool | None:
+def _holds(condition: FieldCondition, shape: Shape) -> bool | None:
     """Whether a condition holds by the shape alone; None where the text decides."""
     chains = _chains(parse_path(condition.place), shape)
     if chains is None:
@@ -166,16 +175,16 @@ def _holds(condition: PlaceCondition, shape: Shape) -> bool | None:
     return None if found is None or isinstance(found, str) else False
 
 
-def _may_hold(conditions: Sequence[PlaceCondition], shape: Shape) -> bool:
+def _may_hold(conditions: Sequence[FieldCondition], shape: Shape) -> bool:
     return all(_holds(condition, shape) is not False for condition in conditions)
 
 
-def _open_tests(conditions: Sequence[PlaceCondition], shape: Shape) -> tuple[Test, ...]:
+def _open_tests(conditions: Sequence[FieldCondition], shape: Shape) -> tuple[NativePredicate, ...]:
     """The tests of those conditions that the shape does not settle."""
     return tuple(_test(each, shape) for each in conditions if _holds(each, shape) is None)
 
 
-def _test(condition: PlaceCondition, shape: Shape) -> Test:
+def _test(condition: FieldCondition, shape: Shape) -> NativePredicate:
     chains = _chains(parse_path(condition.place), shape)
     if not chains:
         return condition.holds
@@ -188,13 +197,13 @@ def _test(condition: PlaceCondition, shape: Shape) -> Test:
     return holds
 
 
-def _step(rule: FieldRule, step: Step, shape: Shape) -> Step | None:
+def _step(rule: FieldRule, step: ReadStep, shape: Shape) -> ReadStep | None:
     """Return a rule's step for this shape, or None if it has no work. step: its general step."""
     if not _may_hold(rule.conditions, shape):
         return None
     found = [_chains(path, shape) for path in rule.at_paths]
     places = [chains for chains in found if chains]
-    if rule.takes_itself or None in found:
+    if rule.reads_whole_entry or None in found:
         return step
     if not places:
         return None if rule.default is None and not rule.required else step
@@ -202,7 +211,7 @@ def _step(rule: FieldRule, step: Step, shape: Shape) -> Step | None:
         return None
     if rule.single and max(map(len, places)) > 1:
         return step
-    if rule.nothing or (rule.adds and not rule.goes_nowhere):
+    if rule.nothing or (rule.adds and not rule.is_check_only):
         return step
     return _straight_step(rule, places, shape) or step
 
@@ -210,11 +219,11 @@ def _step(rule: FieldRule, step: Step, shape: Shape) -> Step | None:
 def _only_compares(rule: FieldRule) -> bool:
     """Whether a rule minds nothing but a second value."""
     return rule.convert == "same" or (
-        rule.single and rule.goes_nowhere and not rule.codes and rule.convert == "text"
+        rule.single and rule.is_check_only and not rule.codes and rule.convert == "text"
     )
 
 
-def _straight_step(rule: FieldRule, places: Sequence[Sequence[Chain]], shape: Shape) -> Step | None:
+def _straight_step(rule: FieldRule, places: Sequence[Sequence[Chain]], shape: Shape) -> ReadStep | None:
     """The step of a rule whose values are known to be there; None where it has to look for itself."""
     get: Getter
     if rule.converter.takes == "all":
@@ -222,14 +231,14 @@ def _straight_step(rule: FieldRule, places: Sequence[Sequence[Chain]], shape: Sh
     else:
         chain = next((chains[0] for chains in places if _at(chains[0], shape) != ""), None)
         is_text = chain is not None and not isinstance(_at(chain, shape), tuple)
-        if chain is None or (rule.takes == (str,) and not is_text):
+        if chain is None or (rule.input_types == (str,) and not is_text):
             return None
         get = _follower(chain)
     get_currency = rule.get_currency
     if rule.currency and (chains := _chains(parse_path(rule.currency), shape)):
         get_currency = _follower(chains[0])
-    put_in = None if rule.goes_nowhere else setter(rule.to_paths[0])
-    return straight_step(rule.decode, get, get_currency, _open_tests(rule.conditions, shape), put_in)
+    put_in = None if rule.is_check_only else compile_setter(rule.to_paths[0])
+    return build_direct_step(rule.decode, get, get_currency, _open_tests(rule.conditions, shape), put_in)
 
 
 def _follower(chain: Chain) -> Getter:

@@ -13,21 +13,21 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from adapters.bounded_problem import build_problem
-from adapters.format import Decoded
-from adapters.mapping.converters import NO_TEXT, ConversionError, Options, texts_in
-from adapters.mapping.currency import OF_OTHER_PARTS
-from adapters.mapping.objections import doubted
-from adapters.mapping.paths import Found, Tree, find, first, put
+from adapters.format import NativeMessage
+from adapters.mapping.converters import NO_TEXT, ConversionError, ConverterOptions, flatten_text
+from adapters.mapping.currency import CURRENCY_OF_OTHER_PARTS
+from adapters.mapping.fast_read import ensure_list, read_fast
+from adapters.mapping.objections import find_relevant_doubts
+from adapters.mapping.paths import Found, Tree, find, get_first, put
 from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, MappingFile
-from adapters.mapping.sound import list_at, sound_document
-from adapters.mapping.steps import NO_CURRENCY, UnsoundError, currency_code
+from adapters.mapping.steps import NO_CURRENCY, FastReadError, normalize_currency
 from canonical.currencies import MINOR_UNITS
 from canonical.problems import Problem, Rule
 
 LINE = "@line"
 FIELD_CHARACTERS_MAX = 256  # of Problem.field
 
-Given = ReadOnly[str, str]
+ReadContext = ReadOnly[str, str]
 """Context that the caller supplies besides the message, under names that begin with "@"."""
 
 
@@ -51,16 +51,16 @@ class MessageReading:
     wanted: AbstractSet[str]
     line: int | None
     places: dict[str, ValueOrigin] | None
-    options: Options = field(default_factory=Options)
+    options: ConverterOptions = field(default_factory=ConverterOptions)
     document: Tree = field(default_factory=dict)
     problems: list[Problem] = field(default_factory=list)
 
-    def note(
-        self, scope: "Scope", native: str, canonical: str, rule: Rule, text: str, *, value: str = ""
+    def add_problem(
+        self, scope: "PathPrefix", native: str, canonical: str, rule: Rule, text: str, *, value: str = ""
     ) -> None:
         """Add a problem for the native field at a path relative to `scope`."""
         problem = build_problem(
-            field=scope.placed(native),
+            field=scope.resolve(native),
             value=value,
             rule=rule,
             text=text,
@@ -71,14 +71,14 @@ class MessageReading:
 
 
 @dataclass(frozen=True, slots=True)
-class Scope:
+class PathPrefix:
     """The native and canonical path prefixes of the group entry being read, and its line, if any."""
 
     native: str = ""
     canonical: str = ""
     line: int | None = None
 
-    def placed(self, native: str) -> str:
+    def resolve(self, native: str) -> str:
         """Return the full native path for a rule's relative path, resolving a leading `..`."""
         if native == HERE:
             return self.native.rstrip("/")
@@ -90,20 +90,27 @@ class Scope:
 
 
 def read_one(
-    mapping: MappingFile, decoded: Decoded, given: Given, wanted: AbstractSet[str], *, traced: bool
+    mapping: MappingFile,
+    decoded: NativeMessage,
+    given: ReadContext,
+    wanted: AbstractSet[str],
+    *,
+    traced: bool,
 ) -> MessageReading:
     """Map the `wanted` fields of one native message to a canonical document, collecting problems."""
-    problems = [*decoded.problems, *doubted(mapping, decoded)]
+    problems = [*decoded.problems, *find_relevant_doubts(mapping, decoded)]
     reading = MessageReading(wanted, decoded.line, {} if traced else None, problems=problems)
     if not traced and not problems:
-        with suppress(UnsoundError, ConversionError):
-            reading.document = sound_document(mapping, decoded.fields, given, wanted)
+        with suppress(FastReadError, ConversionError):
+            reading.document = read_fast(mapping, decoded.fields, given, wanted)
             return reading
     fields: Tree = {**decoded.fields, **given}
-    scope = Scope(line=decoded.line)
+    scope = PathPrefix(line=decoded.line)
     at, otherwise = mapping.currency.at, mapping.currency.default
-    said = mapping.currency.get(fields) or given.get(OF_OTHER_PARTS)
-    reading.options = Options(currency=_currency(reading, said, at[0] if at else "", scope, otherwise))
+    said = mapping.currency.get(fields) or given.get(CURRENCY_OF_OTHER_PARTS)
+    reading.options = ConverterOptions(
+        currency=_currency(reading, said, at[0] if at else "", scope, otherwise)
+    )
     _read_fields(reading, mapping.field, fields, reading.document, scope)
     for group in mapping.group:
         if group.reads and group.to_path[0].name in wanted:
@@ -111,21 +118,21 @@ def read_one(
     return reading
 
 
-def _currency(reading: MessageReading, text: Any, at: str, scope: Scope, otherwise: str) -> str:
+def _currency(reading: MessageReading, text: Any, at: str, scope: PathPrefix, otherwise: str) -> str:
     """The currency that the sender gives, if it is one. One that is not is told once, not at each amount."""
     if not text:
         return otherwise
     if not isinstance(text, str):
-        reading.note(scope, at, "", Rule.STRUCTURE, NO_TEXT, value=texts_in(text))
+        reading.add_problem(scope, at, "", Rule.STRUCTURE, NO_TEXT, value=flatten_text(text))
         return otherwise
-    if currency_code(text) not in MINOR_UNITS:
-        reading.note(scope, at, "", Rule.UNKNOWN_CODE, NO_CURRENCY, value=text)
+    if normalize_currency(text) not in MINOR_UNITS:
+        reading.add_problem(scope, at, "", Rule.UNKNOWN_CODE, NO_CURRENCY, value=text)
         return otherwise
-    return currency_code(text)
+    return normalize_currency(text)
 
 
 def _read_fields(
-    reading: MessageReading, rules: Iterable[FieldRule], native: Tree, canonical: Tree, scope: Scope
+    reading: MessageReading, rules: Iterable[FieldRule], native: Tree, canonical: Tree, scope: PathPrefix
 ) -> None:
     for rule in rules:
         if rule.reads:
@@ -133,42 +140,46 @@ def _read_fields(
 
 
 def _read_field(
-    reading: MessageReading, rule: FieldRule, native: Tree, canonical: Tree, scope: Scope
+    reading: MessageReading, rule: FieldRule, native: Tree, canonical: Tree, scope: PathPrefix
 ) -> None:
     if rule.conditions and not all(condition.holds(native) for condition in rule.conditions):
         return
     if rule.single and len(list(find(native, rule.at_paths[0]))) > 1:
         advice = "stands more than once: send one message for each"
-        reading.note(scope, rule.at[0], rule.to[0], Rule.STRUCTURE, advice)
+        reading.add_problem(scope, rule.at[0], rule.to[0], Rule.STRUCTURE, advice)
         return
-    text = native.get(rule.plain_at) if rule.plain_at else rule.looked_up(native)
-    if text and not isinstance(text, rule.takes):
-        reading.note(scope, _place(rule, native), rule.to[0], Rule.STRUCTURE, NO_TEXT, value=texts_in(text))
+    text = native.get(rule.plain_at) if rule.plain_at else rule.look_up(native)
+    if text and not isinstance(text, rule.input_types):
+        reading.add_problem(
+            scope, _place(rule, native), rule.to[0], Rule.STRUCTURE, NO_TEXT, value=flatten_text(text)
+        )
         return
     if not text or text in rule.nothing:
         text = rule.default
     if text is not None:
         _take(reading, rule, text, native, canonical, scope)
     elif rule.required:
-        reading.note(scope, rule.at[0], rule.to[0], Rule.REQUIRED, rule.advice or "missing: give a value")
+        reading.add_problem(
+            scope, rule.at[0], rule.to[0], Rule.REQUIRED, rule.advice or "missing: give a value"
+        )
 
 
 def _take(
-    reading: MessageReading, rule: FieldRule, found: Any, native: Tree, canonical: Tree, scope: Scope
+    reading: MessageReading, rule: FieldRule, found: Any, native: Tree, canonical: Tree, scope: PathPrefix
 ) -> None:
     options = reading.options
     if rule.get_currency and rule.currency:
         own = _currency(reading, rule.get_currency(native), rule.currency, scope, options.currency)
-        options = options if own == options.currency else Options(currency=own)
+        options = options if own == options.currency else ConverterOptions(currency=own)
     try:
         value = rule.decode(found, options)
     except ConversionError as error:
         advice = rule.advice or error.text
         at, to = _place(rule, native), rule.explains or rule.to[0]
-        reading.note(scope, at, to, error.rule, advice, value=texts_in(found))
+        reading.add_problem(scope, at, to, error.rule, advice, value=flatten_text(found))
         return
     names = rule.plain_to
-    if rule.adds and (before := first(canonical, rule.to_paths[0])):
+    if rule.adds and (before := get_first(canonical, rule.to_paths[0])):
         value = before if value == before else f"{before}{rule.adds}{value}"
     if len(names) == 1:
         place = names[0]
@@ -177,7 +188,7 @@ def _take(
     else:
         place = put(canonical, rule.to_paths[0], value)
     if reading.places is not None:
-        origin = ValueOrigin(scope.placed(_place(rule, native)), texts_in(found), scope.line)
+        origin = ValueOrigin(scope.resolve(_place(rule, native)), flatten_text(found), scope.line)
         reading.places[scope.canonical + place] = origin
 
 
@@ -191,7 +202,7 @@ def _place(rule: FieldRule, native: Tree) -> str:
 
 
 def _read_group(
-    reading: MessageReading, group: GroupRule, native: Tree, canonical: Tree, scope: Scope
+    reading: MessageReading, group: GroupRule, native: Tree, canonical: Tree, scope: PathPrefix
 ) -> None:
     if group.conditions and not all(condition.holds(native) for condition in group.conditions):
         return
@@ -200,11 +211,11 @@ def _read_group(
     for place, entry in _entries(group, native, traced=traced):
         if isinstance(entry, dict):
             if entries is None:
-                entries = list_at(canonical, group.to_path)
+                entries = ensure_list(canonical, group.to_path)
             inner = _inner(group, place, entry, len(entries), scope) if traced else scope
             entries.append(_entry(reading, group, entry, native, inner))
     if entries is None and group.required:
-        reading.note(scope, group.at, group.to, Rule.REQUIRED, "at least one entry is needed: give it")
+        reading.add_problem(scope, group.at, group.to, Rule.REQUIRED, "at least one entry is needed: give it")
 
 
 def _entries(group: GroupRule, native: Tree, *, traced: bool) -> Iterable[Found]:
@@ -218,9 +229,9 @@ def _entries(group: GroupRule, native: Tree, *, traced: bool) -> Iterable[Found]
     return (("", entry) for entry in step.entries(native.get(step.name)))
 
 
-def _entry(reading: MessageReading, group: GroupRule, entry: Tree, native: Tree, scope: Scope) -> Tree:
+def _entry(reading: MessageReading, group: GroupRule, entry: Tree, native: Tree, scope: PathPrefix) -> Tree:
     """One canonical entry, with what chooses it: `fees[kind=levy]` gives entries of that kind."""
-    value = {**group.chosen}
+    value = {**group.preset_values}
     if group.reads_parent:
         entry = {**entry, PARENT: native}
     _read_fields(reading, group.field, entry, value, scope)
@@ -230,12 +241,12 @@ def _entry(reading: MessageReading, group: GroupRule, entry: Tree, native: Tree,
     return value
 
 
-def _inner(group: GroupRule, place: str, entry: Tree, number: int, scope: Scope) -> Scope:
+def _inner(group: GroupRule, place: str, entry: Tree, number: int, scope: PathPrefix) -> PathPrefix:
     """Rows of a file are told by their line, entries of other groups by their place."""
     steps = (step.name if step.index is None else f"{step.name}/{step.index}" for step in group.to_path)
     canonical = f"{scope.canonical}{'/'.join(steps)}/{number}/"
     if group.at == HERE:
-        return Scope(scope.native, canonical, scope.line)
+        return PathPrefix(scope.native, canonical, scope.line)
     if LINE in entry:
-        return Scope(scope.native, canonical, int(entry[LINE]))
-    return Scope(f"{scope.native}{place}/", canonical, scope.line)
+        return PathPrefix(scope.native, canonical, int(entry[LINE]))
+    return PathPrefix(f"{scope.native}{place}/", canonical, scope.line)

@@ -6,7 +6,7 @@ from typing import Any
 NARRATIVE = "NARR"  # this code says that the text does
 
 
-def reasons(found: str | list[list[Any]], _: object) -> str | None:
+def read_mt509_reasons(found: str | list[list[Any]], _: object) -> str | None:
     """Join the reasons of an MT509, one per line: each one's text, or its code if it has no text."""
     if isinstance(found, str):
         return found

@@ -10,10 +10,10 @@ from dataclasses import replace
 from itertools import product
 from typing import Any
 
-from adapters.format import Decoded
+from adapters.format import NativeMessage
 from adapters.mapping.mapping import RAW
-from adapters.mapping.paths import ABSENT, PRESENT, Path, Tree, first, parse_path, put
-from adapters.mapping.read import Given, read_one
+from adapters.mapping.paths import ABSENT, PRESENT, Path, Tree, get_first, parse_path, put
+from adapters.mapping.read import ReadContext, read_one
 from adapters.mapping.rules import HERE, FieldRule, MappingFile
 from adapters.mapping.write import native_text
 from canonical.identifiers import LinkKind
@@ -24,7 +24,9 @@ _RENAMED, _RENAMED_TERM = ("broker", "investor"), "instrument"
 _PARTS = ("allocations", "funds")
 
 
-def unread(mapping: MappingFile, messages: Sequence[Message], given: Given) -> Decoded | None:
+def reconstruct_native(
+    mapping: MappingFile, messages: Sequence[Message], given: ReadContext
+) -> NativeMessage | None:
     """Rebuild the top-level native fields that `mapping` reads as `messages`; None if impossible.
 
     given: the context of the original read. Of several candidates, the one whose codes come first in the
@@ -40,7 +42,7 @@ def unread(mapping: MappingFile, messages: Sequence[Message], given: Given) -> D
     for native in _variants(mapping, list(said)):
         _write(mapping, document, native)
         if _kinds(mapping, native) == list(said) and _reads(mapping, native, said, given):
-            return Decoded(mapping.message, native)
+            return NativeMessage(mapping.message, native)
     return None
 
 
@@ -68,7 +70,7 @@ def _write(mapping: MappingFile, document: Tree, native: Tree) -> None:
     """Write what the mapping would read. Rules with conditions come last, and none is made to fail."""
     rules = [rule for rule in mapping.field if rule.reads and rule.to[0] != HERE]
     for rule in sorted(rules, key=lambda rule: bool(rule.when)):
-        value = first(document, rule.to_paths[0])
+        value = get_first(document, rule.to_paths[0])
         value = _own_part(mapping, rule, value)
         text = native_text(rule, value) if value is not None else None
         if text is None or rule.at[0].startswith("@") or not _fulfil(rule, native):
@@ -126,13 +128,13 @@ def _fulfil(rule: FieldRule, native: Tree) -> bool:
     return True
 
 
-def _reads(mapping: MappingFile, native: Tree, said: dict[Kind, Tree], given: Given) -> bool:
+def _reads(mapping: MappingFile, native: Tree, said: dict[Kind, Tree], given: ReadContext) -> bool:
     """Return whether the rebuilt fields read back as the same top-level canonical values."""
     head = mapping.model_copy(update={"group": ()})
     in_groups = {group.to for group in mapping.group if group.reads}
     names = {kind: [n for n in CLASSES[kind].model_fields if _counts(n, in_groups)] for kind in said}
     wanted = frozenset(name for each in names.values() for name in each)
-    reading = read_one(head, Decoded(mapping.message, native), given, wanted, traced=False)
+    reading = read_one(head, NativeMessage(mapping.message, native), given, wanted, traced=False)
     if any(_matters(problem.path, wanted) for problem in reading.problems):
         return False
     return all(

@@ -7,7 +7,7 @@ from adapters.mapping.cash_party import BIC
 _CHARACTERS_MAX = 35
 
 
-def settling_chain(side: Any, _: object) -> dict[str, Any] | None:
+def write_settlement_chain(side: Any, _: object) -> dict[str, Any] | None:
     """Build a side's ISO 20022 settlement chain; None without a usable agent or participant code."""
     agent, participant, account = (side.get(name) for name in ("agent", "participant", "account"))
     if agent and BIC.fullmatch(agent):

@@ -1,18 +1,18 @@
 """Terms that one part of a multi-part message may state for all; the others must not contradict it."""
 
-from adapters.mapping.paths import first, parse_path, put
+from adapters.mapping.paths import get_first, parse_path, put
 from adapters.mapping.read import MessageReading
 
 _TOLD_ONCE = ("terms/matching_model", "terms/transaction_type")
 
 
-def tell_once(whole: MessageReading, other: MessageReading) -> None:
+def share_common_terms(whole: MessageReading, other: MessageReading) -> None:
     """Copy the matching model and transaction type between two parts if only one states them."""
     for name in _TOLD_ONCE:
         path = parse_path(name)
         for giver, taker in ((whole, other), (other, whole)):
-            value = first(giver.document, path)
-            if value is not None and first(taker.document, path) is None:
+            value = get_first(giver.document, path)
+            if value is not None and get_first(taker.document, path) is None:
                 put(taker.document, path, value)
                 if giver.places is not None and taker.places is not None and name in giver.places:
                     taker.places[name] = giver.places[name]

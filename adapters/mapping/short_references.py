@@ -23,7 +23,7 @@ _ALIAS = re.compile(r"([A-Z2-7]{11,16})(?:/([1-9][0-9]{0,3}))?")
 _LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
 
 
-class Stands(NamedTuple):
+class ParsedAlias(NamedTuple):
     """The information in the 16-character alias of a long reference.
 
     digest: a prefix of the reference's hexadecimal SHA-256. part: from 1; None for the whole message.
@@ -33,22 +33,22 @@ class Stands(NamedTuple):
     part: int | None
 
 
-def fits(reference: str, characters_max: int = CHARACTERS) -> bool:
+def fits_swift(reference: str, characters_max: int = CHARACTERS) -> bool:
     """Return whether a reference fits the length and SWIFT's set X, without outer or double slashes."""
     return len(reference) <= characters_max and _PLAIN.fullmatch(reference) is not None
 
 
-def long_one(reference: str) -> str | None:
+def long_reference(reference: str) -> str | None:
     """Return a reference if it fits SWIFT's 52-character field but not the usual 16; else None."""
-    return reference if fits(reference, LONG_CHARACTERS) and not fits(reference) else None
+    return reference if fits_swift(reference, LONG_CHARACTERS) and not fits_swift(reference) else None
 
 
-def digest_of(reference: str) -> str | None:
+def lookup_digest(reference: str) -> str | None:
     """Return the digest under which a long reference is indexed; None if it needs no alias."""
-    return None if fits(reference) else short_form(reference)
+    return None if fits_swift(reference) else short_form(reference)
 
 
-def alias_of(reference: str, part: int | None = None) -> str:
+def make_alias(reference: str, part: int | None = None) -> str:
     """Return the 16-character alias of a reference, or of a numbered part (from 1) of its message."""
     letters = b32encode(hashlib.sha256(reference.encode()).digest()[: _BITS // 8]).decode()
     if part is None:
@@ -57,39 +57,39 @@ def alias_of(reference: str, part: int | None = None) -> str:
     return letters[: CHARACTERS - len(behind)] + behind
 
 
-def stands_for(alias: str) -> Stands | None:
+def parse_alias(alias: str) -> ParsedAlias | None:
     """Extract the digest prefix and part number from an alias; None if the text is not an alias."""
     found = _ALIAS.fullmatch(alias) if len(alias) == CHARACTERS else None
     if found is None:
         return None
     bits = "".join(f"{_LETTERS.index(letter):05b}" for letter in found[1])
     digest = "".join(f"{int(bits[at : at + 4], 2):x}" for at in range(0, len(bits) - 3, 4))
-    return Stands(digest, int(found[2]) if found[2] else None)
+    return ParsedAlias(digest, int(found[2]) if found[2] else None)
 
 
 def is_alias_of(alias: str, reference: str) -> bool:
     """Return whether `alias` is the short form of `reference`, or of a part of its message."""
-    found = stands_for(alias)
-    return found is not None and alias == alias_of(reference, found.part)
+    found = parse_alias(alias)
+    return found is not None and alias == make_alias(reference, found.part)
 
 
-def in_short(reference: str) -> str:
+def shorten_reference(reference: str) -> str:
     """Return a reference unchanged if it fits a SWIFT field of 16 characters, else its alias."""
-    return reference if fits(reference) else alias_of(reference)
+    return reference if fits_swift(reference) else make_alias(reference)
 
 
-def own_in_short(message: Mapping[str, Any]) -> str:
+def shorten_own_reference(message: Mapping[str, Any]) -> str:
     """Return an outgoing message's or part's own reference, or its alias if it does not fit."""
     reference = str(message["reference"])
     return (
-        alias_of(*whole_reference(reference))
-        if WHOLE in message and not fits(reference)
-        else in_short(reference)
+        make_alias(*whole_reference(reference))
+        if WHOLE in message and not fits_swift(reference)
+        else shorten_reference(reference)
     )
 
 
-def in_full(alias: str, reference: str) -> str:
+def expand_alias(alias: str, reference: str) -> str:
     """Return the full reference for an alias: `reference`, with the alias's part number if any."""
-    found = stands_for(alias)
+    found = parse_alias(alias)
     assert found is not None, "asked of aliases alone"
     return reference if found.part is None else part_reference(reference, found.part, found.part + 1)

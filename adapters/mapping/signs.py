@@ -22,7 +22,7 @@ def without_sign(decode: Callable[[Any, T], Any]) -> Callable[[Any, T], Any]:
     return size
 
 
-def side_of(quantities: Iterable[Decimal]) -> str:
+def side_from_signs(quantities: Iterable[Decimal]) -> str:
     """Return "buy" for positive quantities, "sell" for negative. Raises ValueError if mixed or all 0."""
     sides = {"buy" if quantity > 0 else "sell" for quantity in quantities if quantity}
     if len(sides) > 1:

@@ -1,6 +1,6 @@
 """Compiles mapping rules into functions for the fast path, which reads valid messages.
 
-A step builds no problems: it raises `UnsoundError` at the first error, and the slower reader then reads the
+A step builds no problems: it raises `FastReadError` at the first error, and the slower reader then reads the
 message again. Each rule thus pays only for the features that it uses.
 """
 
@@ -8,96 +8,96 @@ from collections.abc import Callable, Sequence
 from functools import lru_cache
 from typing import Any, TypeAlias
 
-from adapters.mapping.converters import ConversionError, Options
-from adapters.mapping.paths import Getter, Setter, Tree, find, getter, setter
-from adapters.mapping.rules import FieldRule, Level
+from adapters.mapping.converters import ConversionError, ConverterOptions
+from adapters.mapping.paths import Getter, Setter, Tree, compile_getter, compile_setter, find
+from adapters.mapping.rules import FieldRule, RuleLevel
 from canonical.currencies import MINOR_UNITS
 from canonical.problems import Rule
 
-Step: TypeAlias = Callable[[Tree, Tree, Options], None]
+ReadStep: TypeAlias = Callable[[Tree, Tree, ConverterOptions], None]
 """Reads one field of a native tree into a canonical one."""
-Test: TypeAlias = Callable[[Tree], bool]
+NativePredicate: TypeAlias = Callable[[Tree], bool]
 """Whether a condition holds in a native tree."""
 
 NO_CURRENCY = "not an ISO 4217 currency: send its three letters"
 
 
-class UnsoundError(Exception):
+class FastReadError(Exception):
     """The fast reader met an invalid message, which must be read again to collect its problems."""
 
 
-def compile_steps(level: Level) -> Sequence[tuple[str, Step]]:
+def compile_steps(level: RuleLevel) -> Sequence[tuple[str, ReadStep]]:
     """Return the steps of a level's reading rules. They are compiled once, and kept on the level."""
     if not level.steps:
         level.steps[:] = [_named_step(rule) for rule in level.field if rule.reads]
     return level.steps
 
 
-def _named_step(rule: FieldRule) -> tuple[str, Step]:
+def _named_step(rule: FieldRule) -> tuple[str, ReadStep]:
     """The step of one rule, and the native name without which there is nothing to do; empty for none."""
     asks_more = rule.when or rule.currency or rule.nothing or rule.single or rule.adds
     names = {path[0].name for path in rule.at_paths}
-    is_known = len(names) == 1 and not rule.takes_itself
+    is_known = len(names) == 1 and not rule.reads_whole_entry
     name = names.pop() if is_known and rule.default is None and not rule.required else ""
-    is_plain = rule.plain_at and rule.plain_to and not rule.goes_nowhere and not asks_more
+    is_plain = rule.plain_at and rule.plain_to and not rule.is_check_only and not asks_more
     return name, _plain_step(rule) if is_plain else _step(rule)
 
 
-def _plain_step(rule: FieldRule) -> Step:
+def _plain_step(rule: FieldRule) -> ReadStep:
     """Build the step for a simple rule from one native to one canonical field."""
     name, decode, needed, default = rule.plain_at, rule.decode, rule.required, rule.default
     if len(rule.plain_to) == 1 and default is None and not needed:
         return _plainest_step(name, *rule.plain_to, decode)
-    put_in = setter(rule.to_paths[0])
+    put_in = compile_setter(rule.to_paths[0])
 
-    def step(native: Tree, canonical: Tree, options: Options) -> None:
+    def step(native: Tree, canonical: Tree, options: ConverterOptions) -> None:
         text = native.get(name)
         if text and isinstance(text, str):
             put_in(canonical, decode(text, options))
         elif text:
-            raise UnsoundError
+            raise FastReadError
         elif default is not None:
             put_in(canonical, decode(default, options))
         elif needed:
-            raise UnsoundError
+            raise FastReadError
 
     return step
 
 
-def _plainest_step(name: str, to: str, decode: Callable[[str, Options], Any]) -> Step:
+def _plainest_step(name: str, to: str, decode: Callable[[str, ConverterOptions], Any]) -> ReadStep:
     """Build the step for an optional field whose canonical name is at the same level."""
 
-    def step(native: Tree, canonical: Tree, options: Options) -> None:
+    def step(native: Tree, canonical: Tree, options: ConverterOptions) -> None:
         text = native.get(name)
         if text and isinstance(text, str):
             canonical[to] = decode(text, options)
         elif text:
-            raise UnsoundError
+            raise FastReadError
 
     return step
 
 
-def _step(rule: FieldRule) -> Step:
+def _step(rule: FieldRule) -> ReadStep:
     conditions, decode, needed, default = rule.conditions, rule.decode, rule.required, rule.default
     is_single_place = len(rule.getters) == 1 and not rule.nothing and rule.converter.takes != "all"
-    get, takes = rule.getters[0] if is_single_place else rule.looked_up, rule.takes
+    get, takes = rule.getters[0] if is_single_place else rule.look_up, rule.input_types
     name = "" if rule.nothing else rule.plain_at
     get_currency, is_single, path = rule.get_currency, rule.single, rule.at_paths[0]
-    put_in = None if rule.goes_nowhere else _added(rule) if rule.adds else setter(rule.to_paths[0])
+    put_in = None if rule.is_check_only else _added(rule) if rule.adds else compile_setter(rule.to_paths[0])
 
-    def step(native: Tree, canonical: Tree, options: Options) -> None:
+    def step(native: Tree, canonical: Tree, options: ConverterOptions) -> None:
         for condition in conditions:
             if not condition.holds(native):
                 return
         if is_single and len(list(find(native, path))) > 1:
-            raise UnsoundError
+            raise FastReadError
         text = native.get(name) if name else get(native)
         if not text:
             if default is None and not needed:
                 return
             text = default
         if not isinstance(text, takes):  # None, where it is needed
-            raise UnsoundError
+            raise FastReadError
         if get_currency is not None:
             options = _with_own(get_currency(native), options)
         value = decode(text, options)
@@ -107,16 +107,16 @@ def _step(rule: FieldRule) -> Step:
     return step
 
 
-def straight_step(
-    decode: Callable[[Any, Options], Any],
+def build_direct_step(
+    decode: Callable[[Any, ConverterOptions], Any],
     get: Getter,
     get_currency: Getter | None,
-    tests: Sequence[Test],
+    tests: Sequence[NativePredicate],
     put_in: Setter | None,
-) -> Step:
+) -> ReadStep:
     """Build the reading step for a field known to be present. put_in: None if it is only checked."""
 
-    def step(native: Tree, canonical: Tree, options: Options) -> None:
+    def step(native: Tree, canonical: Tree, options: ConverterOptions) -> None:
         for holds in tests:
             if not holds(native):
                 return
@@ -132,7 +132,7 @@ def straight_step(
 def _added(rule: FieldRule) -> Setter:
     """Build a setter that appends a text to the one already stored."""
     path, between = rule.to_paths[0], rule.adds
-    get, put_in = getter(path), setter(path)
+    get, put_in = compile_getter(path), compile_setter(path)
 
     def add(canonical: Tree, value: Any) -> None:
         before = get(canonical)
@@ -141,24 +141,24 @@ def _added(rule: FieldRule) -> Setter:
     return add
 
 
-def _with_own(currency: Any, options: Options) -> Options:
+def _with_own(currency: Any, options: ConverterOptions) -> ConverterOptions:
     """The options for an amount beside which a currency may stand."""
     if not currency or currency == options.currency:
         return options
     if not isinstance(currency, str):
-        raise UnsoundError
-    return in_currency(currency)
+        raise FastReadError
+    return currency_options(currency)
 
 
-def currency_code(text: str) -> str:
+def normalize_currency(text: str) -> str:
     """Convert an all-lowercase currency code to capitals. "GBp" is left alone: it means pence."""
     return text.upper() if text.islower() else text
 
 
 @lru_cache(maxsize=256)
-def in_currency(currency: str) -> Options:
+def currency_options(currency: str) -> ConverterOptions:
     """Return the converter options for a currency. Raises ConversionError if it is not ISO 4217."""
-    currency = currency_code(currency)
+    currency = normalize_currency(currency)
     if currency and currency not in MINOR_UNITS:
         raise ConversionError(Rule.UNKNOWN_CODE, NO_CURRENCY)
-    return Options(currency=currency)
+    return ConverterOptions(currency=currency)

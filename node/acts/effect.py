@@ -23,28 +23,28 @@ from canonical.message import (
     Role,
 )
 from canonical.submission import Submission
-from node.acts.reading import in_force
-from node.acts.restating import Group, Parts, block_in, figures_in
-from node.acts.trying import Foreseen, Simulation, simulate
-from node.acts.withdrawn import withdrawn_from, withdrawn_references
-from node.clients.code_lookup import Directory
-from node.clients.parsing import Parser, Ready
-from node.clients.refusals import DirectReply
-from node.clients.staff import staff_client
-from node.history.by_reference import said_with
-from node.history.on_its_way import is_cancelling, waiting_submissions
-from node.history.sides import change_asked, side, sides_of
+from node.acts.party_state import list_messages_in_force
+from node.acts.restatement import Group, Parts, figures_by_account, last_block
+from node.acts.simulation import MatchSimulation, PredictedResult, simulate
+from node.acts.withdrawals import withdrawn_from, withdrawn_references
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.direct_replies import DirectReply
+from node.clients.parsing import MessageParser, ParsedSubmission
+from node.clients.staff import build_staff_client
+from node.history.by_reference import find_submissions
+from node.history.pending_submissions import has_pending_cancellation, iter_pending_submissions
+from node.history.sides import find_pending_change, find_sides_by_reference, load_side
 from node.inbound.steps.consent import is_consent
-from node.inbound.steps.rewrites import Sent, meaning
-from node.inspection.view import View
-from node.settlement.standing_details import has_book
+from node.inbound.steps.rewrites import RewriteContext, apply_rewrites
+from node.inspection.store_reader import StoreReader
+from node.settlement.ssi import has_ssis
 from node.setup.page_settings import Act
-from node.store.archive_table import entries_archived
+from node.store.archive_table import count_entries
 
 _Response = Affirmation | AllocationResponse | BlockResponse | ChangeResponse
 
 
-class Effect(NamedTuple):
+class ActionEffect(NamedTuple):
     """The kinds of action that a submission amounts to on one trade, and the money involved.
 
     acts: empty for a new trade. amount: the larger of before and after; None without any net amount.
@@ -54,7 +54,7 @@ class Effect(NamedTuple):
     amount: Decimal | None
 
 
-_UNKNOWN: Final = Effect(frozenset(Act), None)
+_UNKNOWN: Final = ActionEffect(frozenset(Act), None)
 
 
 class _Trade(NamedTuple):
@@ -77,17 +77,19 @@ _Share = tuple[str | None, str | None, str, Decimal]
 """Broker, investor, account and quantity: what a statement must repeat to agree with the other side's."""
 
 
-def effects_of(view: View, institution: str, raws: Sequence[bytes]) -> Iterator[Effect]:
+def classify_effects(view: StoreReader, institution: str, raws: Sequence[bytes]) -> Iterator[ActionEffect]:
     """Yield the effect on each trade. raws: one spreadsheet, or the parts of one action on one trade."""
     network, connection = view.register.now, view.connection
-    contract = view.register.contracts.at(entries_archived(connection)).contract
-    parser = Parser(Directory(network), contract=lambda: contract)
-    client, books = staff_client(institution, network), partial(has_book, connection)
+    contract = view.register.contracts.at(count_entries(connection)).contract
+    parser = MessageParser(MasterDataIndex(network), contract=lambda: contract)
+    client, books = build_staff_client(institution, network), partial(has_ssis, connection)
     groups = list[Group]()
     for raw in raws:
         for item in parser.items(client, hashlib.sha256(raw).hexdigest(), raw):
-            if isinstance(item, Ready):
-                meant = meaning(Sent(connection, client, item, parser, lambda _: False, books))
+            if isinstance(item, ParsedSubmission):
+                meant = apply_rewrites(
+                    RewriteContext(connection, client, item, parser, lambda _: False, books)
+                )
                 if meant is not None:  # a message that would be rejected now may be accepted in a moment
                     groups.append((meant if isinstance(meant, Submission) else item.submission).messages)
             elif not isinstance(item, DirectReply):
@@ -97,47 +99,53 @@ def effects_of(view: View, institution: str, raws: Sequence[bytes]) -> Iterator[
     yield from _effects_of_substitutions(view, institution, groups)
 
 
-def _effects_of_substitutions(view: View, institution: str, groups: Sequence[Group]) -> Iterator[Effect]:
+def _effects_of_substitutions(
+    view: StoreReader, institution: str, groups: Sequence[Group]
+) -> Iterator[ActionEffect]:
     """Yield an acceptance where one message withdraws figures from a break, and another states new ones.
 
     They stand in the same spreadsheet, or one of them waits for the ledger, so no simulation sees both.
     """
     cancels = any(isinstance(one, Cancellation) for one in chain.from_iterable(groups))
-    looks_back = cancels or (any(map(_is_new, groups)) and is_cancelling(view.connection, institution))
-    waiting = list(waiting_submissions(view.connection, institution)) if looks_back else []
+    looks_back = cancels or (
+        any(map(_is_new, groups)) and has_pending_cancellation(view.connection, institution)
+    )
+    waiting = list(iter_pending_submissions(view.connection, institution)) if looks_back else []
     for withdrawing, stating in ((groups, [*groups, *waiting]), (waiting, groups)):
         new = {share: group for group in stating if _is_new(group) for share in _shares(group)}
         for group in filter(withdrawn_references, withdrawing) if new else ():
-            trade = _trade_before(view, institution, group, Simulation(None))
+            trade = _trade_before(view, institution, group, MatchSimulation(None))
             own = tuple(chain.from_iterable(trade.own))
             others = [new[share] for share in _shares(trade.theirs) if share in new]
-            if others and figures_in(own) and not trade.is_agreed and not figures_in(group):
+            if others and figures_by_account(own) and not trade.is_agreed and not figures_by_account(group):
                 taking = Act.CONFIRM if trade.role is Role.BROKER else Act.AFFIRM
-                yield Effect(frozenset({Act.ACCEPT, taking}), max(map(_value, (own, trade.theirs))))
+                yield ActionEffect(frozenset({Act.ACCEPT, taking}), max(map(_value, (own, trade.theirs))))
 
 
 def _is_new(messages: Group) -> bool:
-    return bool(figures_in(messages)) and not withdrawn_references(messages)
+    return bool(figures_by_account(messages)) and not withdrawn_references(messages)
 
 
 def _shares(messages: Group) -> Iterator[_Share]:
-    for key, funds in figures_in(messages).items():
+    for key, funds in figures_by_account(messages).items():
         yield messages[0].broker.lei, messages[0].investor.lei, key, total(fund.quantity for fund in funds)
 
 
-def _effect(view: View, institution: str, said: Sequence[Group]) -> Effect:
+def _effect(view: StoreReader, institution: str, said: Sequence[Group]) -> ActionEffect:
     messages = tuple(chain.from_iterable(said))
     simulation = simulate(view, institution, said)
     trade = _trade_before(view, institution, messages, simulation)
-    foreseen = Foreseen.AGREES if simulation.agrees else simulation.foreseen
+    foreseen = PredictedResult.AGREES if simulation.agrees else simulation.foreseen
     acts, amount = frozenset(_classify(trade, messages, foreseen)), _amount(trade, messages)
     if Act.ACCEPT in acts and amount is not None:
         taken = (trade.theirs,) if simulation.agrees else ()
         amount = max((amount, *map(_value, (*trade.given_up, *taken))))
-    return Effect(acts, amount)
+    return ActionEffect(acts, amount)
 
 
-def _trade_before(view: View, institution: str, messages: Group, simulation: Simulation) -> _Trade:
+def _trade_before(
+    view: StoreReader, institution: str, messages: Group, simulation: MatchSimulation
+) -> _Trade:
     """Find the trade that messages name by a reference, or that the matching would put them into."""
     connection, first = view.connection, messages[0]
     is_broker = institution == first.broker.lei
@@ -147,15 +155,22 @@ def _trade_before(view: View, institution: str, messages: Group, simulation: Sim
         withdrawn_references(messages),
         {m.answers for m in messages if isinstance(m, _Response)},
     )
-    named = [half for name in withdrawn for half in sides_of(connection, between, role, name)]
-    named += (half for name in answered for half in sides_of(connection, between, other, name))
+    named = [half for name in withdrawn for half in find_sides_by_reference(connection, between, role, name)]
+    named += (half for name in answered for half in find_sides_by_reference(connection, between, other, name))
     ids = {name for half in (*named, *simulation.halves) for name in (half.id, half.other) if name}
-    halves: list[Half] = [half for name in sorted(ids) if (half := side(connection, name)) is not None]
-    own = [group for half in halves if half.role is role for _, group in in_force(view, half)]
-    theirs = [group for half in halves if half.role is other for _, group in in_force(view, half)]
+    halves: list[Half] = [half for name in sorted(ids) if (half := load_side(connection, name)) is not None]
+    own = [group for half in halves if half.role is role for _, group in list_messages_in_force(view, half)]
+    theirs = [
+        group for half in halves if half.role is other for _, group in list_messages_in_force(view, half)
+    ]
     for name in withdrawn - {one.reference for group in own for one in group}:  # not on the ledger yet
-        own += (group for group in [next(said_with(connection, name, institution, first), ())] if group)
-    change, stated = change_asked(connection, *halves), figures_in(chain.from_iterable(own)).keys()
+        own += (
+            group for group in [next(find_submissions(connection, name, institution, first), ())] if group
+        )
+    change, stated = (
+        find_pending_change(connection, *halves),
+        figures_by_account(chain.from_iterable(own)).keys(),
+    )
     earlier = (withdrawn_from(connection, institution, half) for half in halves if half.role is other)
     return _Trade(
         role=role,
@@ -164,14 +179,14 @@ def _trade_before(view: View, institution: str, messages: Group, simulation: Sim
         is_agreed=any(half.agreed for half in halves),
         is_bound=any(word.agreed for half in halves if half.role is other for word in half.words),
         change=change if change is not None and change.by is other else None,
-        given_up=tuple(group for group in chain.from_iterable(earlier) if figures_in(group, stated)),
+        given_up=tuple(group for group in chain.from_iterable(earlier) if figures_by_account(group, stated)),
     )
 
 
-def _classify(trade: _Trade, messages: Group, foreseen: Foreseen | None) -> Iterator[Act]:
+def _classify(trade: _Trade, messages: Group, foreseen: PredictedResult | None) -> Iterator[Act]:
     """Yield every kind of action that the messages amount to."""
     responses = [one for one in messages if isinstance(one, _Response)]
-    own, new = figures_in(chain.from_iterable(trade.own)), figures_in(messages)
+    own, new = figures_by_account(chain.from_iterable(trade.own)), figures_by_account(messages)
     is_refusal = not all(map(is_consent, responses))
     if is_refusal:
         yield Act.REFUSE
@@ -186,24 +201,26 @@ def _classify(trade: _Trade, messages: Group, foreseen: Foreseen | None) -> Iter
     elif responses or _takes_their_figures(trade, messages, foreseen):
         if own or trade.given_up:
             yield Act.ACCEPT
-        if not own or own.keys() < figures_in(trade.theirs).keys():
+        if not own or own.keys() < figures_by_account(trade.theirs).keys():
             yield Act.CONFIRM if trade.role is Role.BROKER else Act.AFFIRM
 
 
-def _takes_their_figures(trade: _Trade, messages: Group, foreseen: Foreseen | None) -> bool:
+def _takes_their_figures(trade: _Trade, messages: Group, foreseen: PredictedResult | None) -> bool:
     """Tell whether statements agree with the other side's where the sender has not agreed so far."""
     if trade.is_agreed:
         return False
     if all(isinstance(one, Cancellation) for one in messages):
-        return foreseen is Foreseen.AGREES  # another message of the sender takes the place
+        return foreseen is PredictedResult.AGREES  # another message of the sender takes the place
     own, new, theirs = (
-        _nets(figures_in(each)) for each in (chain.from_iterable(trade.own), messages, trade.theirs)
+        _nets(figures_by_account(each)) for each in (chain.from_iterable(trade.own), messages, trade.theirs)
     )
     if (new & theirs) - own:
         return True
     if withdrawn_references(messages):  # where the matching cannot tell yet, the correction may end the break
-        return bool(trade.theirs) and foreseen is not Foreseen.DIFFERS
-    return bool(theirs) and (foreseen is Foreseen.AGREES or (foreseen is Foreseen.FITS and bool(new)))
+        return bool(trade.theirs) and foreseen is not PredictedResult.DIFFERS
+    return bool(theirs) and (
+        foreseen is PredictedResult.AGREES or (foreseen is PredictedResult.FITS and bool(new))
+    )
 
 
 def _nets(parts: Parts) -> set[tuple[str, str, Decimal]]:
@@ -216,20 +233,20 @@ def _amount(trade: _Trade, messages: Group) -> Decimal | None:
     kept = (group for group in trade.own if not any(one.reference in withdrawn for one in group))
     versions = [before, (*chain.from_iterable(kept), *messages)]
     responds = any(isinstance(one, _Response) for one in messages)
-    if responds or trade.is_agreed or trade.is_bound or not any(map(figures_in, versions)):
+    if responds or trade.is_agreed or trade.is_bound or not any(map(figures_by_account, versions)):
         versions.append(trade.theirs)
     if trade.change is not None:
         replaced = withdrawn_references(trade.change.messages)
         versions.append((*(m for m in trade.theirs if m.reference not in replaced), *trade.change.messages))
-    return max(map(_value, versions)) if any(map(figures_in, versions)) else None
+    return max(map(_value, versions)) if any(map(figures_by_account, versions)) else None
 
 
 def _value(messages: Iterable[Message]) -> Decimal:
     """Sum the net amounts, by currency, and return the largest; without any, quantity times price."""
     every, nets = tuple(messages), defaultdict[str, list[Decimal]](list)
-    for fund in chain.from_iterable(figures_in(every).values()):
+    for fund in chain.from_iterable(figures_by_account(every).values()):
         nets[fund.net.currency].append(abs(fund.net.amount))
     if nets:
         return max(map(total, nets.values()))
-    block = block_in(every)
+    block = last_block(every)
     return abs(block.quantity * block.price.value) if block is not None else Decimal(0)

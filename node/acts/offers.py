@@ -27,7 +27,16 @@ from canonical.message import (
 )
 from canonical.submission import MESSAGES_MAX
 from canonical.trade import BlockFigures, FundFigures, Terms
-from node.acts.restating import UNNAMED, Group, Parts, Stating, block_in, confirmed, figures_in, restated
+from node.acts.restatement import (
+    UNNAMED,
+    Group,
+    Parts,
+    Stating,
+    build_confirmation,
+    figures_by_account,
+    last_block,
+    restate_messages,
+)
 from node.setup.page_settings import Act
 
 REFERENCE_CHARACTERS = 16  # SWIFT MT has room for no more
@@ -36,7 +45,7 @@ _NUMBERS = string.digits + string.ascii_uppercase
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class PartyTradeState:
     """A trade's state as one party sees it. position: of the last ledger entry that it rests on.
 
     said: the party's own messages in force, grouped by submission. heard: the counterparty's, except those
@@ -61,7 +70,7 @@ class Standing:
 
 
 @dataclass(frozen=True, slots=True)
-class Offer:
+class TradeAction:
     """An action that a user can take on a trade. said: its messages, grouped by submission.
 
     funds: the figures that will apply, if any. block, terms: the counterparty's, if they will apply.
@@ -79,46 +88,48 @@ class Offer:
         return self.said[0][0].reference
 
 
-def offers(standing: Standing) -> tuple[Offer, ...]:
+def build_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:
     """Build the actions that a trade's state allows: accept, affirm, confirm or answer a change."""
     if standing.asked:
         consenting = Act.CANCEL if standing.cancels else Act.CONSENT
         return tuple(_answering(standing, act) for act in (consenting, Act.REFUSE))
-    theirs = figures_in(standing.heard, standing.matched)
+    theirs = figures_by_account(standing.heard, standing.matched)
     if standing.waits:
         return ()  # withheld figures cannot be accepted
     if not standing.is_open or not (theirs or standing.block_differs):
         return ()
-    ours = figures_in((message for together in standing.said for message in together), standing.matched)
+    ours = figures_by_account(
+        (message for together in standing.said for message in together), standing.matched
+    )
     groups, act = tuple(_taking(standing, ours, theirs)), Act.ACCEPT if ours else Act.AFFIRM
     if standing.role is Role.BROKER and not ours:
         act = Act.CONFIRM
     messages = [message for together in groups for message in together]
-    if not 0 < len(messages) <= ACT_MESSAGES_MAX or not all(map(is_sound, messages)):
+    if not 0 < len(messages) <= ACT_MESSAGES_MAX or not all(map(is_valid_message, messages)):
         return ()
     stating = [one for one in standing.heard if isinstance(one, Stating)]
     is_whole = bool(stating) and (standing.block_differs or not standing.said)
     return (
-        Offer(
+        TradeAction(
             act,
-            named(standing, act, groups),
+            assign_references(standing, act, groups),
             tuple(part for of in theirs.values() for part in of),
-            block_in(stating) if is_whole else None,
+            last_block(stating) if is_whole else None,
             stating[-1].terms if is_whole else None,
         ),
     )
 
 
-def _taking(standing: Standing, ours: Parts, theirs: Parts) -> Iterator[Group]:
+def _taking(standing: PartyTradeState, ours: Parts, theirs: Parts) -> Iterator[Group]:
     """Yield the messages that adopt the counterparty's figures."""
     is_investor, whole = standing.role is Role.INVESTOR, standing.block_differs
     is_alike = not whole and _quantities(ours) == _quantities(theirs)
     affirms = is_investor and (not ours or (standing.gives_way and is_alike))
     if not affirms or not ours:
-        yield from restated(standing.said, standing.heard, standing.matched, with_block=whole)
+        yield from restate_messages(standing.said, standing.heard, standing.matched, with_block=whole)
     if affirms:
         yield from ((one,) for one in _affirmations(standing, theirs))
-    if not is_investor and not ours and (told := confirmed(standing.said, standing.heard)):
+    if not is_investor and not ours and (told := build_confirmation(standing.said, standing.heard)):
         yield told
 
 
@@ -127,7 +138,7 @@ def _quantities(parts: Parts) -> dict[str, Decimal]:
     return {key: total(part.quantity for part in of) for key, of in parts.items()}
 
 
-def _answering(standing: Standing, act: Act) -> Offer:
+def _answering(standing: PartyTradeState, act: Act) -> TradeAction:
     asking = standing.asked[0]
     message = ChangeResponse(
         reference=UNNAMED,
@@ -136,12 +147,12 @@ def _answering(standing: Standing, act: Act) -> Offer:
         answers=asking.reference,
         agreed=act is not Act.REFUSE,
     )
-    funds = figures_in(standing.asked) if act is not Act.REFUSE else {}
+    funds = figures_by_account(standing.asked) if act is not Act.REFUSE else {}
     told = tuple(part for of in funds.values() for part in of)
-    return Offer(act, named(standing, act, ((message,),)), told)
+    return TradeAction(act, assign_references(standing, act, ((message,),)), told)
 
 
-def _affirmations(standing: Standing, theirs: Parts) -> Iterator[Message]:
+def _affirmations(standing: PartyTradeState, theirs: Parts) -> Iterator[Message]:
     """Affirm the broker's figures: fund by fund if others are agreed and few remain."""
     confirmations = [one for one in standing.heard if isinstance(one, Confirmation)]
     are_few = len(theirs) <= MESSAGES_MAX
@@ -160,7 +171,7 @@ def _affirmations(standing: Standing, theirs: Parts) -> Iterator[Message]:
             )
 
 
-def is_sound(message: Message) -> bool:
+def is_valid_message(message: Message) -> bool:
     """Return whether a message passes validation: adopted quantities may not add up to the block."""
     try:
         MESSAGE.validate_json(canonical_bytes(message))
@@ -169,7 +180,7 @@ def is_sound(message: Message) -> bool:
     return True
 
 
-def named(standing: Standing, act: Act, groups: Iterable[Group]) -> tuple[Group, ...]:
+def assign_references(standing: PartyTradeState, act: Act, groups: Iterable[Group]) -> tuple[Group, ...]:
     """Give messages unique references, derived from the trade, its position and their content.
 
     Groups are merged as far as the size limit of a submission allows.

@@ -11,23 +11,23 @@ from typing import Any, Literal
 from pydantic import BaseModel
 
 from adapters.formats.canonical_json.format import Submitted
-from adapters.links.http.call import JSON, PROBLEM_JSON, ProblemDetails, phrase_of
-from adapters.links.http.link import AnswersAsked, Taken
+from adapters.links.http.call import JSON, PROBLEM_JSON, ProblemDetails, status_phrase
+from adapters.links.http.link import AnswersQuery, Taken
 from adapters.links.http.streams import EVENT_STREAM
 from canonical.answer import Answer
 from canonical.base import Model
 from canonical.message import NODE_KINDS, Kind, Message
-from node.api.acts import ActTaken, ActWanted, TradeActs
+from node.api.actions import ActTaken, ActWanted, TradeActs
 from node.api.events import ANSWER_EVENT, TRADE_EVENT
-from node.api.figures import CSV, Scorecards, ScorecardsAsked, StatisticsAsked
 from node.api.notes import TradeNotes, WrittenNote
-from node.api.rules import RelationshipRules, RulesAsked
-from node.api.schemas import REF, query_schema, schemas_of, without
-from node.api.shown_trades import ListedTrade, TradePage, TradesAsked, TradeShown
+from node.api.rules import RelationshipRules, RulesQuery
+from node.api.schemas import REF, build_schemas, query_schema, schema_without
+from node.api.statistics import CSV, Scorecards, ScorecardsQuery, StatisticsQuery
 from node.api.submissions import SubmissionShown
-from node.api.today import TodayAsked
-from node.base.printed import PrintedModel
-from node.overview.today import Today
+from node.api.today import OverviewQuery
+from node.api.trade_models import ListedTrade, TradeListQuery, TradePage, TradeShown
+from node.base.output_model import OutputModel
+from node.overview.models import Today
 from node.stats.report import FiguresReport
 
 VERSION = "1"
@@ -36,7 +36,7 @@ _SIDES = {"broker", "investor"}
 _EXAMPLES = Path(__file__).parent / "examples"
 
 
-class ToldAnswer(PrintedModel):
+class ToldAnswer(OutputModel):
     """One answer or copy delivered to you. id: stable across redelivery. content: answer or message."""
 
     id: str
@@ -44,13 +44,13 @@ class ToldAnswer(PrintedModel):
     content: Answer | Message
 
 
-class ToldAnswers(PrintedModel):
+class ToldAnswers(OutputModel):
     """Your answers in order, or an empty list. Send the last id as `after` in the next request."""
 
     answers: tuple[ToldAnswer, ...]
 
 
-class Health(PrintedModel):
+class Health(OutputModel):
     """The node's health status.
 
     reading: the progress of replaying the ledger after a start. Submissions are accepted once it is done.
@@ -61,7 +61,7 @@ class Health(PrintedModel):
 
 
 @dataclass(frozen=True, slots=True)
-class Operation:
+class ApiOperation:
     """One method of one API path, as the OpenAPI document describes it.
 
     name: the operation id, and its examples file. asked: the query model. named: describes the path
@@ -84,7 +84,7 @@ class Operation:
 
 
 OPERATIONS = (
-    Operation(
+    ApiOperation(
         "submit",
         "post",
         "/v1/submissions",
@@ -93,7 +93,7 @@ OPERATIONS = (
         takes=Submitted,
         refuses=(408, 409, 413, 415),
     ),
-    Operation(
+    ApiOperation(
         "get_submission",
         "get",
         "/v1/submissions/{name}",
@@ -102,16 +102,16 @@ OPERATIONS = (
         named="The submission's id.",
         refuses=(404,),
     ),
-    Operation(
+    ApiOperation(
         "get_answers",
         "get",
         "/v1/answers",
         "Receive your answers in order: results, rejections and copies of the other side's messages.",
         {200: ToldAnswers},
-        AnswersAsked,
+        AnswersQuery,
         refuses=(404,),
     ),
-    Operation(
+    ApiOperation(
         "follow_events",
         "get",
         "/v1/events",
@@ -120,10 +120,10 @@ OPERATIONS = (
         refuses=(404,),
         events={ANSWER_EVENT: ToldAnswer, TRADE_EVENT: ListedTrade},
     ),
-    Operation(
-        "list_trades", "get", "/v1/trades", "Your trades, the latest first.", {200: TradePage}, TradesAsked
+    ApiOperation(
+        "list_trades", "get", "/v1/trades", "Your trades, the latest first.", {200: TradePage}, TradeListQuery
     ),
-    Operation(
+    ApiOperation(
         "get_notes",
         "get",
         "/v1/trades/{name}/notes",
@@ -132,7 +132,7 @@ OPERATIONS = (
         named="A reference of the trade, or its id.",
         refuses=(404,),
     ),
-    Operation(
+    ApiOperation(
         "write_note",
         "post",
         "/v1/trades/{name}/notes",
@@ -142,7 +142,7 @@ OPERATIONS = (
         takes=WrittenNote,
         refuses=(404, 408, 409, 413, 415),
     ),
-    Operation(
+    ApiOperation(
         "get_acts",
         "get",
         "/v1/trades/{name}/acts",
@@ -151,7 +151,7 @@ OPERATIONS = (
         named="A reference of the trade, or its id.",
         refuses=(404,),
     ),
-    Operation(
+    ApiOperation(
         "act",
         "post",
         "/v1/trades/{name}/acts",
@@ -161,7 +161,7 @@ OPERATIONS = (
         takes=ActWanted,
         refuses=(404, 408, 409, 413, 415),
     ),
-    Operation(
+    ApiOperation(
         "get_trade",
         "get",
         "/v1/trades/{name}",
@@ -170,46 +170,48 @@ OPERATIONS = (
         named="A reference of the trade, or its id.",
         refuses=(404,),
     ),
-    Operation(
+    ApiOperation(
         "get_today",
         "get",
         "/v1/today",
         "What is open on a trade date, by cause, and who must act. In English and Japanese.",
         {200: Today},
-        TodayAsked,
+        OverviewQuery,
         refuses=(404,),
     ),
-    Operation(
+    ApiOperation(
         "get_statistics",
         "get",
         "/v1/statistics",
         "Statistics on how your trades were confirmed. docs/operators/statistics.md explains them.",
         {200: FiguresReport},
-        StatisticsAsked,
+        StatisticsQuery,
         refuses=(404, 409),
         csv=True,
     ),
-    Operation(
+    ApiOperation(
         "get_scorecards",
         "get",
         "/v1/scorecards",
         "A scorecard for each counterparty: how quickly and correctly you confirm trades with each other.",
         {200: Scorecards},
-        ScorecardsAsked,
+        ScorecardsQuery,
         refuses=(404, 409),
         csv=True,
     ),
-    Operation(
+    ApiOperation(
         "get_rules",
         "get",
         "/v1/rules/{name}",
         "All versions of the rules that you and a counterparty have agreed on.",
         {200: RelationshipRules},
-        RulesAsked,
+        RulesQuery,
         named="The counterparty's LEI.",
         refuses=(404,),
     ),
-    Operation("get_health", "get", "/v1/health", "Check that the node is up.", {200: Health}, is_open=True),
+    ApiOperation(
+        "get_health", "get", "/v1/health", "Check that the node is up.", {200: Health}, is_open=True
+    ),
 )
 _EVENTS = (
     "`answer`: one of your answers, as /v1/answers gives it. `trade`: how one of your institution's trades "
@@ -245,10 +247,10 @@ _REJECTIONS = {
 @cache
 def openapi_bytes() -> bytes:
     """Return the OpenAPI document as JSON bytes."""
-    return (json.dumps(openapi(), indent=2, ensure_ascii=False) + "\n").encode()
+    return (json.dumps(build_openapi(), indent=2, ensure_ascii=False) + "\n").encode()
 
 
-def openapi() -> dict[str, Any]:
+def build_openapi() -> dict[str, Any]:
     """Build the OpenAPI document."""
     paths: dict[str, dict[str, Any]] = {}
     for operation in OPERATIONS:
@@ -276,7 +278,7 @@ def _schemas() -> dict[str, Any]:
     for operation in OPERATIONS:
         told += [*operation.gives.values(), *operation.events.values()]
     sent = [operation.takes for operation in OPERATIONS if operation.takes is not None]
-    found = schemas_of(tuple(dict.fromkeys(told)), sent)
+    found = build_schemas(tuple(dict.fromkeys(told)), sent)
     messages = found[Submitted.__name__]["properties"]["messages"]["items"]
     kinds = messages["discriminator"]["mapping"]
     for kind in _OF_NODES:
@@ -286,11 +288,11 @@ def _schemas() -> dict[str, Any]:
     for name in kinds.values():
         schema = found[name.rpartition("/")[2]]
         schema["required"] = sorted({"kind", *schema["required"]} - _SIDES)
-        schema["not"] = without(sorted(_SIDES))
+        schema["not"] = schema_without(sorted(_SIDES))
     return found
 
 
-def _operation(operation: Operation) -> dict[str, Any]:
+def _operation(operation: ApiOperation) -> dict[str, Any]:
     examples = json.loads((_EXAMPLES / f"{operation.name}.json").read_text(encoding="utf-8"))
     replies = {str(status): _reply(model, operation) for status, model in operation.gives.items()}
     if operation.events:
@@ -298,7 +300,7 @@ def _operation(operation: Operation) -> dict[str, Any]:
     common = (400,) if operation.is_open else (400, 401, 429, 503)
     for status in sorted({*operation.refuses, *common}):
         content = {PROBLEM_JSON: _content(ProblemDetails) | {"example": _rejection(status)}}
-        replies[str(status)] = {"description": phrase_of(status), "content": content}
+        replies[str(status)] = {"description": status_phrase(status), "content": content}
     for status, by_type in examples["gives"].items():
         for kind, example in by_type.items():
             replies[status]["content"][kind]["example"] = example
@@ -318,7 +320,7 @@ def _operation(operation: Operation) -> dict[str, Any]:
     return found
 
 
-def _reply(model: type[Model], operation: Operation) -> dict[str, Any]:
+def _reply(model: type[Model], operation: ApiOperation) -> dict[str, Any]:
     text = cleandoc(model.__doc__ or "").split("\n\n")[0].replace("\n", " ")
     content: dict[str, Any] = {JSON: _content(model)}
     if operation.csv:
@@ -326,7 +328,7 @@ def _reply(model: type[Model], operation: Operation) -> dict[str, Any]:
     return {"description": text, "content": content}
 
 
-def _events(operation: Operation) -> dict[str, Any]:
+def _events(operation: ApiOperation) -> dict[str, Any]:
     """x-events: the schema of each event's data, for which OpenAPI 3.1 has no word."""
     by_name = {name: {"$ref": REF.format(model=model.__name__)} for name, model in operation.events.items()}
     return {
@@ -340,11 +342,11 @@ def _content(model: type[Model]) -> dict[str, Any]:
 
 
 def _rejection(status: int) -> dict[str, Any]:
-    details = ProblemDetails(title=phrase_of(status), status=status, detail=_REJECTIONS[status])
+    details = ProblemDetails(title=status_phrase(status), status=status, detail=_REJECTIONS[status])
     return details.model_dump(mode="json", exclude_none=True)
 
 
-def _own_parameters(operation: Operation) -> Iterator[dict[str, Any]]:
+def _own_parameters(operation: ApiOperation) -> Iterator[dict[str, Any]]:
     """Yield the path and header parameters."""
     text = {"type": "string", "maxLength": 128}
     if operation.named:
@@ -364,7 +366,7 @@ def _own_parameters(operation: Operation) -> Iterator[dict[str, Any]]:
         yield {"name": "Last-Event-ID", "in": "header", "description": told, "schema": schema}
 
 
-def _query_parameters(operation: Operation) -> Iterator[dict[str, Any]]:
+def _query_parameters(operation: ApiOperation) -> Iterator[dict[str, Any]]:
     if operation.asked is None:
         return
     schema = query_schema(operation.asked)

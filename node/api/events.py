@@ -12,17 +12,17 @@ from functools import partial
 from itertools import takewhile
 from typing import Any
 
-from adapters.links.http.call import Call, RefusedError, Reply, asked_in, refused
-from adapters.links.http.link import written
-from adapters.links.http.streams import EVENT_STREAM, HEARTBEAT, HEARTBEAT_SECONDS, event
-from node.api.asked import Nothing
+from adapters.links.http.call import HttpError, HttpRequest, HttpResponse, http_error, parse_query
+from adapters.links.http.link import encode_answer
+from adapters.links.http.streams import EVENT_STREAM, HEARTBEAT, HEARTBEAT_SECONDS, encode_event
+from node.api.endpoints import Endpoint
 from node.api.mailbox import NodeMailbox, has_diverged
-from node.api.questions import Questions
-from node.api.served import Served
-from node.api.trades import listed_trade
-from node.clients.reading_rights import Right, Rights
-from node.inspection.view import View
-from node.outbound.due import ANSWER, COPY
+from node.api.parameters import NoParameters
+from node.api.query_runner import QueryRunner
+from node.api.trades import load_listed_trade
+from node.clients.permissions import AccessRights, Permission
+from node.inspection.store_reader import StoreReader
+from node.outbound.pending_delivery import ANSWER, COPY
 from node.store import delivery_table
 
 ANSWER_EVENT, TRADE_EVENT = "answer", "trade"
@@ -35,7 +35,7 @@ _BUSY_SECONDS = 1.0
 class _Follower:
     """A client, and all clients whose deliveries say how its trades stand, itself among them."""
 
-    rights: Rights
+    rights: AccessRights
     clients: frozenset[str]
 
     @property
@@ -44,22 +44,22 @@ class _Follower:
         return self.rights.client
 
 
-class Following:
+class EventEndpoint:
     """The handler of the event stream /v1/events. readers: returns each client's current rights."""
 
     def __init__(
-        self, questions: Questions, mailbox: NodeMailbox, readers: Callable[[], Mapping[str, Rights]]
+        self, questions: QueryRunner, mailbox: NodeMailbox, readers: Callable[[], Mapping[str, AccessRights]]
     ) -> None:
         self._questions = questions
         self._mailbox = mailbox
         self._readers = readers
 
-    def served(self) -> Served:
+    def endpoint(self) -> Endpoint:
         """Return the endpoint of the event stream."""
-        return Served("/v1/events", Right.OWN, self._follow)
+        return Endpoint("/v1/events", Permission.OWN, self._follow)
 
-    async def _follow(self, call: Call, rights: Rights) -> Reply:
-        asked_in(call, Nothing)
+    async def _follow(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+        parse_query(call, NoParameters)
         number = await self._questions.ask(
             partial(_beginning, follower=self._follower(rights), after=call.last_event)
         )
@@ -67,17 +67,19 @@ class Following:
             text = (
                 "you had no event with this id: leave Last-Event-ID out to begin with what you have not taken"
             )
-            raise refused(404, text)
-        return Reply(200, b"", EVENT_STREAM, {"X-Accel-Buffering": "no"}, self._events(call.client, number))
+            raise http_error(404, text)
+        return HttpResponse(
+            200, b"", EVENT_STREAM, {"X-Accel-Buffering": "no"}, self._events(call.client, number)
+        )
 
     async def _events(self, client: str, number: int) -> AsyncGenerator[bytes, None]:
         """Yield the events after a delivery, with heartbeats while there are none."""
         while (rights := self._readers().get(client)) is not None:  # they may change, or end
             follower = self._follower(rights)
-            mark = self._mailbox.mark_of(follower.clients)
+            mark = self._mailbox.combined_mark(follower.clients)
             try:
                 found, reached = await self._questions.ask(partial(_next, follower=follower, number=number))
-            except RefusedError:  # the store has too much to do
+            except HttpError:  # the store has too much to do
                 await asyncio.sleep(_BUSY_SECONDS)
                 continue
             for one in found:
@@ -90,19 +92,19 @@ class Following:
     async def _has_news(self, clients: Collection[str], mark: int) -> bool:
         try:
             async with asyncio.timeout(HEARTBEAT_SECONDS):
-                await self._mailbox.news_of(clients, mark)
+                await self._mailbox.wait_for_any(clients, mark)
         except TimeoutError:
             return False
         return True
 
-    def _follower(self, rights: Rights) -> _Follower:
+    def _follower(self, rights: AccessRights) -> _Follower:
         if rights.hears is not None:
             return _Follower(rights, frozenset({rights.client}))
         own = (name for name, one in self._readers().items() if one.institution == rights.institution)
         return _Follower(rights, frozenset({rights.client, *own}))
 
 
-def _beginning(view: View, follower: _Follower, after: str) -> int | None:
+def _beginning(view: StoreReader, follower: _Follower, after: str) -> int | None:
     """Return the delivery to resume after: the given event, or else just before the first unacknowledged."""
     if after:
         keys = delivery_table.find(view.connection, after)
@@ -111,13 +113,13 @@ def _beginning(view: View, follower: _Follower, after: str) -> int | None:
     return first - 1 if first is not None else delivery_table.last_number(view.connection)
 
 
-def _next(view: View, follower: _Follower, number: int) -> tuple[list[bytes], int]:
+def _next(view: StoreReader, follower: _Follower, number: int) -> tuple[list[bytes], int]:
     """Return the events after a delivery, and the last delivery covered.
 
     While the ledger has diverged, results and everything after them are held back.
     """
     until = min(number + _LOOKED_AT_MAX, delivery_table.last_number(view.connection))
-    rows = delivery_table.with_trades(view.connection, follower.clients, number, until, EVENTS_AT_ONCE)
+    rows = delivery_table.list_with_trades(view.connection, follower.clients, number, until, EVENTS_AT_ONCE)
     reached = rows[-1][0] if len(rows) == EVENTS_AT_ONCE else until
     if has_diverged(view.connection):
         told = list(takewhile(lambda row: row[3] != ANSWER, rows))
@@ -126,7 +128,7 @@ def _next(view: View, follower: _Follower, number: int) -> tuple[list[bytes], in
     return _written(view, follower, rows), reached
 
 
-def _written(view: View, follower: _Follower, rows: Sequence[Any]) -> list[bytes]:
+def _written(view: StoreReader, follower: _Follower, rows: Sequence[Any]) -> list[bytes]:
     """Encode deliveries as events, reporting each trade once, at its last delivery.
 
     A trade event before an answer has no id, so a client that disconnects between them gets both again.
@@ -136,12 +138,14 @@ def _written(view: View, follower: _Follower, rows: Sequence[Any]) -> list[bytes
     found: list[bytes] = []
     for number, name, client, _, trade in rows:
         is_own = client == follower.client
-        shown = listed_trade(view, follower.rights, trade) if last.get(trade) == number else None
+        shown = load_listed_trade(view, follower.rights, trade) if last.get(trade) == number else None
         if shown is not None:
             data = shown.model_dump_json(exclude_none=True).encode()
-            found.append(event(TRADE_EVENT, data, "" if is_own else name))
+            found.append(encode_event(TRADE_EVENT, data, "" if is_own else name))
         if is_own:
             found.append(
-                event(ANSWER_EVENT, written(*delivery_table.content_of(view.connection, number)), name)
+                encode_event(
+                    ANSWER_EVENT, encode_answer(*delivery_table.read_content(view.connection, number)), name
+                )
             )
     return found

@@ -8,15 +8,15 @@ from functools import partial
 from itertools import takewhile
 
 from adapters.link import Delivery
-from adapters.links.http.link import Closed
+from adapters.links.http.link import IntakeClosure
 from canonical.problems import Problem
-from node.api.questions import Questions
+from node.api.query_runner import QueryRunner
 from node.clients.client import Client
-from node.clients.parsing import Parser
-from node.clients.refusals import DirectReply
+from node.clients.direct_replies import DirectReply
+from node.clients.parsing import MessageParser
 from node.inbound.failed_messages import FailedMessage, read_one_by_one
-from node.inspection.view import View
-from node.outbound.due import ANSWER
+from node.inspection.store_reader import StoreReader
+from node.outbound.pending_delivery import ANSWER
 from node.store import delivery_table
 from node.store.raw_table import StoredArrival
 from node.store.store import Store
@@ -32,11 +32,11 @@ class NodeMailbox:
     def __init__(
         self,
         clients: Mapping[str, Client],
-        parser: Callable[[], Parser],
+        parser: Callable[[], MessageParser],
         store: Store,
-        questions: Questions,
+        questions: QueryRunner,
         *,
-        closed: Callable[[], Closed | None],
+        closed: Callable[[], IntakeClosure | None],
         changed: asyncio.Event,
     ) -> None:
         self._clients = clients
@@ -51,7 +51,7 @@ class NodeMailbox:
         """The number of the last delivery at the last look; None before the first."""
 
     @property
-    def closed(self) -> Closed | None:
+    def closed(self) -> IntakeClosure | None:
         """The reason why submissions are rejected now; None if they are accepted."""
         return self._closed()
 
@@ -60,9 +60,9 @@ class NodeMailbox:
         while True:
             await self._changed.wait()
             self._changed.clear()
-            await self.look()
+            await self.poll()
 
-    async def look(self) -> None:
+    async def poll(self) -> None:
         """Check for new deliveries and wake only their clients, since many wait all day."""
         found, self._seen = self._store.read(partial(_newly_queued, seen=self._seen))
         if found:
@@ -75,20 +75,20 @@ class NodeMailbox:
         """Return a counter that changes whenever a client may have new deliveries."""
         return self._marks.get(client, 0)
 
-    async def news(self, client: str, mark: int) -> None:
+    async def wait_for_change(self, client: str, mark: int) -> None:
         """Wait until a client's change counter differs from `mark`."""
-        await self.news_of((client,), mark)
+        await self.wait_for_any((client,), mark)
 
-    def mark_of(self, clients: Collection[str]) -> int:
+    def combined_mark(self, clients: Collection[str]) -> int:
         """Return a counter that changes whenever any of the clients may have new deliveries."""
         return sum(map(self.mark, clients))
 
-    async def news_of(self, clients: Collection[str], mark: int) -> None:
+    async def wait_for_any(self, clients: Collection[str], mark: int) -> None:
         """Wait until the clients' combined change counter differs from `mark`."""
         async with self._more:
-            await self._more.wait_for(lambda: self.mark_of(clients) != mark)
+            await self._more.wait_for(lambda: self.combined_mark(clients) != mark)
 
-    async def digest_of(self, client: str, origin: str) -> str | None:
+    async def find_digest(self, client: str, origin: str) -> str | None:
         """Return the digest of the submission that a client sent under an origin key, if any."""
         return await self._questions.ask(partial(_digest_of, client=client, origin=origin))
 
@@ -116,7 +116,7 @@ class NodeMailbox:
         return rows
 
 
-def _digest_of(view: View, client: str, origin: str) -> str | None:
+def _digest_of(view: StoreReader, client: str, origin: str) -> str | None:
     query = "SELECT digest FROM raw WHERE client = ? AND origin = ?"
     row = view.connection.execute(query, (client, origin)).fetchone()
     return str(row[0]) if row is not None else None
@@ -130,7 +130,9 @@ def _newly_queued(connection: sqlite3.Connection, seen: int | None) -> tuple[lis
     return list(last), max(last.values(), default=seen)
 
 
-def _queued(view: View, client: str, after: str, limit: int) -> tuple[list[Delivery], int, bool] | None:
+def _queued(
+    view: StoreReader, client: str, after: str, limit: int
+) -> tuple[list[Delivery], int, bool] | None:
     """Return the next deliveries, the number of `after`, and whether that acknowledges any.
 
     While the ledger has diverged, results and everything after them are held back.

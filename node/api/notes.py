@@ -6,23 +6,23 @@ from typing import Annotated
 
 from pydantic import Field
 
-from adapters.links.http.call import Call, refused, sent_in
+from adapters.links.http.call import HttpRequest, http_error, parse_body
 from canonical.identifiers import VISIBLE, Lei
-from node.api.questions import Questions
-from node.base.printed import PrintedModel
-from node.casework.word import NAME_CHARACTERS, TEXT_CHARACTERS, Saying, Word
-from node.clients.reading_rights import Rights
-from node.desk.noting import Spoken, Wanted, about
-from node.desk.topic import Told
-from node.inspection.trades import trades_of
-from node.inspection.view import View
-from node.register.ledger_time import moment
+from node.api.query_runner import QueryRunner
+from node.base.output_model import OutputModel
+from node.casework.trade_note import NAME_CHARACTERS, TEXT_CHARACTERS, Saying, TradeNoteRecord
+from node.clients.permissions import AccessRights
+from node.desk.notes import NoteRequest, NoteThread, load_note_thread
+from node.desk.protocol import ActionStatus
+from node.inspection.store_reader import StoreReader
+from node.inspection.trades import find_trade_ids
+from node.register.ledger_time import from_microseconds
 
-Speak = Callable[[str, Wanted], Awaitable[Told]]
+NoteSubmitter = Callable[[str, NoteRequest], Awaitable[ActionStatus]]
 """Submits a note for an institution."""
 
 
-class WrittenNote(PrintedModel):
+class WrittenNote(OutputModel):
     """A note to write on a trade, for both sides to read.
 
     saying: note; taken or handed_back, to assign or release the trade; or a reminder to the counterparty.
@@ -34,7 +34,7 @@ class WrittenNote(PrintedModel):
     text: Annotated[str, Field(max_length=TEXT_CHARACTERS)] = ""
 
 
-class TradeNote(PrintedModel):
+class TradeNote(OutputModel):
     """A note on a trade. institution: the LEI of the author's side."""
 
     id: str
@@ -45,7 +45,7 @@ class TradeNote(PrintedModel):
     text: str
 
 
-class TradeNotes(PrintedModel):
+class TradeNotes(OutputModel):
     """Both sides' notes on a trade, in order.
 
     trade: its id. in_hand: the note that assigned the trade. unanswered: the last reminder, until the
@@ -58,38 +58,40 @@ class TradeNotes(PrintedModel):
     notes: tuple[TradeNote, ...] = ()
 
 
-def notes_shown(view: View, rights: Rights, reference: str) -> TradeNotes | None:
+def load_trade_notes(view: StoreReader, rights: AccessRights, reference: str) -> TradeNotes | None:
     """Load the notes of the latest trade with this reference or id; None if there is no such trade."""
     spoken = _spoken(view, rights, reference)
     return _told(spoken) if spoken is not None else None
 
 
 async def write_note(
-    questions: Questions, speak: Speak, call: Call, rights: Rights, name: str
+    questions: QueryRunner, speak: NoteSubmitter, call: HttpRequest, rights: AccessRights, name: str
 ) -> TradeNotes | None:
     """Submit the posted note and return all of the trade's notes. Raises RefusedError if rejected."""
-    sent = sent_in(call, WrittenNote)
+    sent = parse_body(call, WrittenNote)
     spoken = await questions.ask(lambda view: _spoken(view, rights, name))
     if spoken is None:
         return None
     who = f"{rights.client} {call.key}" if call.key else rights.client
-    wanted = Wanted(spoken.trade, sent.saying, sent.text, None, sent.person, who, is_named=bool(call.key))
+    wanted = NoteRequest(
+        spoken.trade, sent.saying, sent.text, None, sent.person, who, is_named=bool(call.key)
+    )
     told = await speak(rights.institution, wanted)
-    if told is not Told.DONE:
-        raise refused(
+    if told is not ActionStatus.DONE:
+        raise http_error(
             409,
             "nothing was said: a note needs a text, and only an open trade is taken, handed back by the side "
             "that has it, or reminded of",
         )
-    return await questions.ask(lambda view: notes_shown(view, rights, spoken.trade))
+    return await questions.ask(lambda view: load_trade_notes(view, rights, spoken.trade))
 
 
-def _spoken(view: View, rights: Rights, reference: str) -> Spoken | None:
-    names = trades_of(view, reference, rights.institution)
-    return next((one for name in names if (one := about(view, rights.institution, name))), None)
+def _spoken(view: StoreReader, rights: AccessRights, reference: str) -> NoteThread | None:
+    names = find_trade_ids(view, reference, rights.institution)
+    return next((one for name in names if (one := load_note_thread(view, rights.institution, name))), None)
 
 
-def _told(spoken: Spoken) -> TradeNotes:
+def _told(spoken: NoteThread) -> TradeNotes:
     case = spoken.case
     return TradeNotes(
         trade=spoken.trade,
@@ -99,6 +101,6 @@ def _told(spoken: Spoken) -> TradeNotes:
     )
 
 
-def _note(word: Word) -> TradeNote:
+def _note(word: TradeNoteRecord) -> TradeNote:
     said = {name: getattr(word, name) for name in ("id", "saying", "institution", "person", "text")}
-    return TradeNote(at=moment(word.at), **said)
+    return TradeNote(at=from_microseconds(word.at), **said)

@@ -11,15 +11,15 @@ import threading
 from contextlib import suppress
 from typing import Any, TypeAlias, cast
 
-from adapters.links.http.call import RefusedError, Reply, refused
-from node.api.answering import Answer, Question
+from adapters.links.http.call import HttpError, HttpResponse, http_error
+from node.api.query_worker import Answer, StoreQuery
 from node.network.network_file import Network
 from node.setup.settings import NodeSettings
 
 Process: TypeAlias = subprocess.Popen[bytes]
 
 
-class Processes:
+class QueryProcessPool:
     """Worker processes for long queries, started on demand and reused. The caller limits how many."""
 
     def __init__(self, settings: NodeSettings, network: Network, seconds_max: float) -> None:
@@ -40,16 +40,16 @@ class Processes:
             for process in self._idle:
                 _end(process)
 
-    def answer(self, question: Question[Answer]) -> Answer:
-        """Run a picklable query in a worker and block until its result. Raises RefusedError."""
+    def answer(self, question: StoreQuery[Answer]) -> Answer:
+        """Run a picklable query in a worker and block until its result. Raises HttpError."""
         process = self._taken()
         try:
-            found = _asked(process, question)
+            found = _call(process, question)
         except (OSError, EOFError, pickle.UnpicklingError):  # it was killed
             self._busy.remove(process)
             _end(process)
             text = "the query was broken off: try again"
-            raise refused(503, text, headers={"Retry-After": "5"}) from None
+            raise http_error(503, text, headers={"Retry-After": "5"}) from None
         with self._changing:
             self._busy.remove(process)
             self._idle.append(process)
@@ -58,15 +58,15 @@ class Processes:
         match found:
             case True, answer:
                 return cast("Answer", answer)
-            case False, Reply() as reply:
-                raise RefusedError(reply)
+            case False, HttpResponse() as reply:
+                raise HttpError(reply)
         raise AssertionError("a query failed: the log says where")
 
     def _taken(self) -> Process:
         """Take an idle worker, or start one."""
         with self._changing:
             if self._has_ended:
-                raise refused(503, "the node ends: try again later", headers={"Retry-After": "5"})
+                raise http_error(503, "the node ends: try again later", headers={"Retry-After": "5"})
             while self._idle:
                 process = self._idle.pop()
                 if process.poll() is None:
@@ -79,19 +79,19 @@ class Processes:
 
     def _started(self) -> Process:
         # -P: nothing is imported from where the node was started
-        arguments = (sys.executable, "-P", "-m", "node.api.answering")
+        arguments = (sys.executable, "-P", "-m", "node.api.query_worker")
         process = subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        _say(process, (self._settings, self._network.model_dump_json(), self._seconds_max))
+        _send(process, (self._settings, self._network.model_dump_json(), self._seconds_max))
         return process
 
 
-def _asked(process: Process, question: Question[Any]) -> object:
-    _say(process, question)
+def _call(process: Process, question: StoreQuery[Any]) -> object:
+    _send(process, question)
     assert process.stdout is not None
     return pickle.load(process.stdout)  # noqa: S301 - from a process of ours
 
 
-def _say(process: Process, said: object) -> None:
+def _send(process: Process, said: object) -> None:
     assert process.stdin is not None
     process.stdin.write(pickle.dumps(said))
     process.stdin.flush()

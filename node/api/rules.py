@@ -7,16 +7,16 @@ from pydantic import BaseModel, ConfigDict
 
 from canonical.identifiers import Lei
 from canonical.rules import Rules
-from node.api.asked import Day
-from node.base.printed import PrintedModel
-from node.inspection.view import View
-from node.register.rules_history import FIRST_VERSION, is_about
-from node.register.stored import stored_register
-from node.rules.description import lines_of
+from node.api.parameters import Day
+from node.base.output_model import OutputModel
+from node.inspection.store_reader import StoreReader
+from node.register.replay import load_network_state
+from node.register.rules_history import FIRST_VERSION, matches_agreement
+from node.rules.description import describe_rules
 from node.rules.document import RulesDocument
 
 
-class RulesAsked(BaseModel):
+class RulesQuery(BaseModel):
     """The parameters of /v1/rules. trade_date: return only the version that applies on that date."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -24,14 +24,14 @@ class RulesAsked(BaseModel):
     trade_date: Day | None = None
 
 
-class RuleLine(PrintedModel):
+class RuleLine(OutputModel):
     """One rule in words. place: where it is in the document."""
 
     place: str
     text: str
 
 
-class RulesVersion(PrintedModel):
+class RulesVersion(OutputModel):
     """One version of the rules. from_trade_date: none for the first version, which is for all trade dates.
 
     agreed: number of the ledger entry that completed the agreement. rules: none if this service provider
@@ -45,7 +45,7 @@ class RulesVersion(PrintedModel):
     lines: tuple[RuleLine, ...]
 
 
-class RelationshipRules(PrintedModel):
+class RelationshipRules(OutputModel):
     """All versions of a relationship's rules, in order. If several fit a trade date, the last one applies."""
 
     broker: Lei
@@ -53,15 +53,15 @@ class RelationshipRules(PrintedModel):
     versions: tuple[RulesVersion, ...]
 
 
-Documents = Callable[[str], RulesDocument | None]
+RulesLookup = Callable[[str], RulesDocument | None]
 """Returns the rules document with an id; None if this node does not have it."""
 
 
-def rules_shown(
-    view: View, documents: Documents, sides: tuple[str, str], asked: RulesAsked
+def load_relationship_rules(
+    view: StoreReader, documents: RulesLookup, sides: tuple[str, str], asked: RulesQuery
 ) -> RelationshipRules | None:
     """Load the rule versions between two institutions, in either order; None if they are unrelated."""
-    register = stored_register(view.connection, view.network)
+    register = load_network_state(view.connection, view.network)
     orders = (sides, (sides[1], sides[0]))
     pair = next((pair for pair in orders if register.is_relationship(*pair)), None)
     if pair is None:
@@ -69,7 +69,7 @@ def rules_shown(
     versions = [_version(FIRST_VERSION, None, None, register.now.rules[pair])]
     for position, act in register.agreed.versions(*pair):
         document = documents(act.document)
-        rules = document.rules if is_about(document, act) and document is not None else None
+        rules = document.rules if matches_agreement(document, act) and document is not None else None
         versions.append(_version(act.version, act.from_trade_date, position, rules))
     if (day := asked.trade_date) is not None:
         versions = [one for one in versions if one.from_trade_date is None or one.from_trade_date <= day][-1:]
@@ -79,6 +79,6 @@ def rules_shown(
 def _version(
     number: int, first: datetime.date | None, agreed: int | None, rules: Rules | None
 ) -> RulesVersion:
-    told = lines_of(rules) if rules is not None else ()
+    told = describe_rules(rules) if rules is not None else ()
     lines = tuple(RuleLine(place=place, text=text) for place, text in told)
     return RulesVersion(version=number, from_trade_date=first, agreed=agreed, rules=rules, lines=lines)

@@ -17,7 +17,7 @@ from typing_extensions import override
 from canonical.base import Model
 from canonical.identifiers import VISIBLE, Bic, Instrument, Isin, Lei, Party, Remarks
 from canonical.schema import ByteForm
-from node.api.asked import CLOCK_TIME
+from node.api.parameters import CLOCK_TIME
 
 REF = "#/components/schemas/{model}"
 _SENT = "Sent"
@@ -46,7 +46,7 @@ _NAMED = {name for kind in (Party, Instrument) for name in (kind.__name__, f"{_S
 """Each has at least one of its members."""
 
 
-def schemas_of(told: Sequence[type[Model]], sent: Sequence[type[Model]]) -> dict[str, Any]:
+def build_schemas(told: Sequence[type[Model]], sent: Sequence[type[Model]]) -> dict[str, Any]:
     """Build the schemas, by name, of the response (told) and request (sent) models and their parts."""
     models: list[tuple[Any, JsonSchemaMode]] = [(model, "serialization") for model in told]
     models.extend((model, "validation") for model in sent)
@@ -57,11 +57,11 @@ def schemas_of(told: Sequence[type[Model]], sent: Sequence[type[Model]]) -> dict
     text = re.sub(r"\b(?:\w+__)?(\w+)-Input\b", rf"{_SENT}\1", text).replace("-Output", "")
     found = dict(sorted(json.loads(text).items()))
     for name in _NAMED.intersection(found):
-        found[name]["not"] = without(found[name]["properties"])
+        found[name]["not"] = schema_without(found[name]["properties"])
     return found
 
 
-def without(members: Iterable[str]) -> JsonSchemaValue:
+def schema_without(members: Iterable[str]) -> JsonSchemaValue:
     """Build the schema of an object in which all these members are absent or null."""
     return {"properties": {member: {"type": "null"} for member in members}}
 

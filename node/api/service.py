@@ -8,27 +8,27 @@ from typing import Final
 from typing_extensions import override
 
 from adapters.formats.canonical_json.format import BYTES_MAX
-from adapters.link import Changeable, Receive, RefusedLogon
-from adapters.links.http.access import Access, Account
-from adapters.links.http.link import NO_ROOM, Closed, HttpLink, HttpSettings
-from adapters.links.http.server import Listening
+from adapters.link import Receive, Reconfigurable, RefusedLogon
+from adapters.links.http.access import ApiAccount, TokenAuthenticator
+from adapters.links.http.link import NO_ROOM, HttpLink, HttpSettings, IntakeClosure
+from adapters.links.http.server import ListenAddress
 from adapters.links.http.settings import HttpLinkSettings
-from node.api.acts import Acting
+from node.api.actions import ActionEndpoints
 from node.api.document import Health
-from node.api.events import Following
+from node.api.endpoints import Endpoint, PublicEndpoint, RightsLookup, build_routes
+from node.api.events import EventEndpoint
 from node.api.mailbox import NodeMailbox
-from node.api.notes import Speak
-from node.api.questions import Questions
-from node.api.routes import Reading
-from node.api.served import Open, Readers, Served, routes_of
+from node.api.notes import NoteSubmitter
+from node.api.query_runner import QueryRunner
+from node.api.routes import QueryEndpoints
 from node.base.named_tasks import run_together
 from node.clients.client import Client
-from node.clients.parsing import Parser
-from node.clients.reading_rights import Rights, rights_of
-from node.desk.desk import Desk
-from node.inspection.heartbeat import LedgerReading
+from node.clients.parsing import MessageParser
+from node.clients.permissions import AccessRights, get_access_rights
+from node.desk.dispatcher import ActionDispatcher
+from node.inspection.heartbeat import CatchUpProgress
 from node.network.network_file import Network
-from node.register.register import Register
+from node.register.state import NetworkState
 from node.setup.settings import ApiSettings, NodeSettings, SettingsError
 from node.store.internal_errors import report_request_error
 from node.store.store import Store
@@ -38,18 +38,18 @@ MAILBOX_SECONDS = 10.0
 AGAIN_SECONDS = 5  # while the node reads the ledger after its start
 
 
-def api_of(  # noqa: PLR0917 - what the node has made
+def build_api(  # noqa: PLR0917 - what the node has made
     settings: NodeSettings,
-    register: Register,
+    register: NetworkState,
     clients: Mapping[str, Client],
-    parser: Callable[[], Parser],
+    parser: Callable[[], MessageParser],
     store: Store,
     accepts: Callable[[], bool],
-    reading: Callable[[], LedgerReading | None],
+    reading: Callable[[], CatchUpProgress | None],
     changed: asyncio.Event,
-    speak: Speak,
-    desk: Desk | None = None,
-) -> "Api | None":
+    speak: NoteSubmitter,
+    desk: ActionDispatcher | None = None,
+) -> "ApiService | None":
     """Build a node's API service; None if it is not configured. Raises SettingsError.
 
     parser: for the current master data. accepts: whether there is disk space. reading: the progress of the
@@ -60,32 +60,34 @@ def api_of(  # noqa: PLR0917 - what the node has made
     if http is None or api is None:
         return None
 
-    def mailbox(questions: Questions) -> NodeMailbox:
+    def mailbox(questions: QueryRunner) -> NodeMailbox:
         return NodeMailbox(clients, parser, store, questions, closed=closed, changed=changed)
 
-    def readers() -> dict[str, Rights]:
-        return {name: rights_of(client) for name, client in clients.items()}
+    def readers() -> dict[str, AccessRights]:
+        return {name: get_access_rights(client) for name, client in clients.items()}
 
-    def closed() -> Closed | None:
+    def closed() -> IntakeClosure | None:
         if not accepts():
             return NO_ROOM
         now = reading()
         if now is None or not now.clients_wait:
             return None
-        return Closed(f"the node has just been started and {now.told}: send it again soon", AGAIN_SECONDS)
+        return IntakeClosure(
+            f"the node has just been started and {now.told}: send it again soon", AGAIN_SECONDS
+        )
 
     def health() -> Health:
         now = reading()
         return Health(reading=now.told if now else None)
 
     def served(
-        questions: Questions, of_mailbox: Questions, mailbox: NodeMailbox
-    ) -> tuple[Served | Open, ...]:
-        read = Reading(questions, register.agreed.document, api.answer_seconds, health, speak)
-        acting = Acting(questions, desk, api.answer_seconds).served() if desk is not None else ()
-        return (Following(of_mailbox, mailbox, readers).served(), *acting, *read.served())
+        questions: QueryRunner, of_mailbox: QueryRunner, mailbox: NodeMailbox
+    ) -> tuple[Endpoint | PublicEndpoint, ...]:
+        read = QueryEndpoints(questions, register.agreed.document, api.answer_seconds, health, speak)
+        acting = ActionEndpoints(questions, desk, api.answer_seconds).endpoints() if desk is not None else ()
+        return (EventEndpoint(of_mailbox, mailbox, readers).endpoint(), *acting, *read.endpoints())
 
-    return Api(settings, api, http, register.genesis, readers=readers, served=served, mailbox=mailbox)
+    return ApiService(settings, api, http, register.genesis, readers=readers, served=served, mailbox=mailbox)
 
 
 def http_settings(settings: NodeSettings) -> HttpSettings | None:
@@ -99,19 +101,19 @@ def http_settings(settings: NodeSettings) -> HttpSettings | None:
             )
         return None
     try:
-        listening = Listening(api.host, api.port, api.certificate_file, api.key_file)
+        listening = ListenAddress(api.host, api.port, api.certificate_file, api.key_file)
         listening.tls()
-        access = Access(_accounts(tokens))
+        access = TokenAuthenticator(_accounts(tokens))
     except ValueError as error:
         raise SettingsError(f"[api]: {error}") from error
     return HttpSettings(listening, access, api.limits, BYTES_MAX)
 
 
-def _accounts(tokens: Mapping[str, tuple[str, ...]]) -> list[Account]:
-    return [Account(client, digests) for client, digests in tokens.items()]
+def _accounts(tokens: Mapping[str, tuple[str, ...]]) -> list[ApiAccount]:
+    return [ApiAccount(client, digests) for client, digests in tokens.items()]
 
 
-class Api(Changeable):
+class ApiService(Reconfigurable):
     """The HTTP server that serves all API clients of a node. kind: their kind of link."""
 
     kind: Final = HttpLinkSettings.model_fields["kind"].default
@@ -123,17 +125,17 @@ class Api(Changeable):
         http: HttpSettings,
         network: Network,
         *,
-        readers: Readers,
-        served: Callable[[Questions, Questions, NodeMailbox], tuple[Served | Open, ...]],
-        mailbox: Callable[[Questions], NodeMailbox],
+        readers: RightsLookup,
+        served: Callable[[QueryRunner, QueryRunner, NodeMailbox], tuple[Endpoint | PublicEndpoint, ...]],
+        mailbox: Callable[[QueryRunner], NodeMailbox],
     ) -> None:
         self._http = http
         self._on_error = partial(report_request_error, settings.data_folder)
         self._readers = readers
         self._served = served
         self._make_mailbox = mailbox
-        self._questions = partial(Questions, settings, network, api.questions, api.answer_seconds)
-        self._of_mailbox = partial(Questions, settings, network, MAILBOX_QUESTIONS, MAILBOX_SECONDS)
+        self._questions = partial(QueryRunner, settings, network, api.questions, api.answer_seconds)
+        self._of_mailbox = partial(QueryRunner, settings, network, MAILBOX_QUESTIONS, MAILBOX_SECONDS)
         self._link: HttpLink | None = None
 
     def refused_logons(self) -> list[RefusedLogon]:
@@ -144,9 +146,9 @@ class Api(Changeable):
         """Serve until cancelled."""
         with self._questions() as questions, self._of_mailbox() as of_mailbox:
             mailbox = self._make_mailbox(of_mailbox)
-            await mailbox.look()
+            await mailbox.poll()
             served = self._served(questions, of_mailbox, mailbox)
-            self._link = HttpLink(self._http, mailbox, routes_of(served, self._readers), self._on_error)
+            self._link = HttpLink(self._http, mailbox, build_routes(served, self._readers), self._on_error)
             try:
                 await run_together((("http mailbox", mailbox.run()), ("http link", self._link.run(receive))))
             finally:
@@ -154,17 +156,17 @@ class Api(Changeable):
 
     @override
     async def prepare(self, clients: Mapping[str, HttpLinkSettings]) -> Sequence[str]:
-        """See Changeable."""
+        """See Reconfigurable."""
         try:
             self._http.listening.tls()
-            Access(_accounts({name: link.token_sha256 for name, link in clients.items()}))
+            TokenAuthenticator(_accounts({name: link.token_sha256 for name, link in clients.items()}))
         except ValueError as error:
             return (f"[api]: {error}",)
         return ()
 
     @override
     async def change(self, clients: Mapping[str, HttpLinkSettings]) -> None:
-        """See Changeable. A client whose token does not count any more is let go."""
+        """See Reconfigurable. A client whose token does not count any more is let go."""
         accounts = _accounts({name: link.token_sha256 for name, link in clients.items()})
         if self._link is not None:
             await self._link.change(accounts)

@@ -2,14 +2,14 @@
 
 import datetime
 
-from node.base.printed import PrintedModel
-from node.inspection.message_state import state_of_message
-from node.inspection.view import View
-from node.register.ledger_time import moment
+from node.base.output_model import OutputModel
+from node.inspection.message_state import read_message_state
+from node.inspection.store_reader import StoreReader
+from node.register.ledger_time import from_microseconds
 from node.store import delivery_table
 
 
-class AnswerHead(PrintedModel):
+class AnswerHead(OutputModel):
     """An answer to the submission. /v1/answers gives its content. taken: whether you have acknowledged it."""
 
     id: str
@@ -18,7 +18,7 @@ class AnswerHead(PrintedModel):
     taken: bool
 
 
-class SubmissionShown(PrintedModel):
+class SubmissionShown(OutputModel):
     """A submission. state: stored, ordered (on its way to the ledger) or answered (rejected).
 
     received: when it arrived, or first arrived if the same bytes were sent several times.
@@ -30,7 +30,7 @@ class SubmissionShown(PrintedModel):
     answers: tuple[AnswerHead, ...]
 
 
-def submission_shown(view: View, client: str, name: str) -> SubmissionShown | None:
+def find_submission(view: StoreReader, client: str, name: str) -> SubmissionShown | None:
     """Return the state of a client's submission; None if the client sent none with this id."""
     query = (
         "SELECT raw.state, received, raw.id FROM submission JOIN raw ON raw.id = raw"
@@ -39,17 +39,23 @@ def submission_shown(view: View, client: str, name: str) -> SubmissionShown | No
     row = view.connection.execute(query, (name, client)).fetchone()
     if row is None:
         return _unread(view, client, name)
-    state = state_of_message(view.connection, name, client, row[2], row[0])
-    return SubmissionShown(id=name, state=state, received=moment(row[1]), answers=_heads(view, client, name))
+    state = read_message_state(view.connection, name, client, row[2], row[0])
+    return SubmissionShown(
+        id=name, state=state, received=from_microseconds(row[1]), answers=_heads(view, client, name)
+    )
 
 
-def _unread(view: View, client: str, name: str) -> SubmissionShown | None:
+def _unread(view: StoreReader, client: str, name: str) -> SubmissionShown | None:
     """Find a submission that is stored but not yet parsed."""
     query = "SELECT state, received FROM raw WHERE state = 'stored' AND +client = ? AND digest = ?"
     row = view.connection.execute(query, (client, name)).fetchone()
-    return SubmissionShown(id=name, state=row[0], received=moment(row[1]), answers=()) if row else None
+    return (
+        SubmissionShown(id=name, state=row[0], received=from_microseconds(row[1]), answers=())
+        if row
+        else None
+    )
 
 
-def _heads(view: View, client: str, name: str) -> tuple[AnswerHead, ...]:
+def _heads(view: StoreReader, client: str, name: str) -> tuple[AnswerHead, ...]:
     rows = delivery_table.answers_to(view.connection, name, client)
     return tuple(AnswerHead(id=row[0], kind=row[1], status=row[2], taken=bool(row[3])) for row in rows)

@@ -8,15 +8,15 @@ from collections.abc import Iterator
 
 from canonical.contracts.facade import relationship
 from canonical.message import Kind, Role
-from node.inspection.trades import message_record, opening_of
-from node.inspection.view import View
-from node.store import outcome_table, said_table
+from node.inspection.store_reader import StoreReader
+from node.inspection.trades import find_trade_start, message_record
+from node.store import decrypted_table, outcome_table
 
 NO_POSITION = 2**62
 
 
-def walked(
-    view: View, sides: frozenset[str], before: int, count_max: int
+def scan_trades(
+    view: StoreReader, sides: frozenset[str], before: int, count_max: int
 ) -> Iterator[tuple[int, tuple[str, ...]]]:
     """Yield ledger positions in descending order, each with the ids of the trades that sort there.
 
@@ -24,7 +24,7 @@ def walked(
     submissions to scan, whoever sent them.
     """
     messages: dict[int, list[tuple[str, Role, Kind, str]]] = {}
-    rows = said_table.messages_before(view.connection, before, count_max)
+    rows = decrypted_table.messages_before(view.connection, before, count_max)
     for position, broker, investor, kind, reference, sender in rows:
         known = messages.setdefault(position, [])
         if sides <= {broker, investor}:
@@ -34,10 +34,10 @@ def walked(
         yield position, tuple(dict.fromkeys(_standing_at(view, position, said))) if said else ()
 
 
-def _standing_at(view: View, position: int, said: list[tuple[str, Role, Kind, str]]) -> Iterator[str]:
+def _standing_at(view: StoreReader, position: int, said: list[tuple[str, Role, Kind, str]]) -> Iterator[str]:
     for between, role, kind, reference in said:
         record = message_record(view, between, role, kind, reference)
-        opening = opening_of(view, record.half) if record is not None else None
+        opening = find_trade_start(view, record.half) if record is not None else None
         if opening is not None and opening[0] == position:
             yield opening[1]
     yield from outcome_table.cancelled_at(view.connection, position)

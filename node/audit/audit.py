@@ -12,22 +12,22 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
-from node.audit.coverage import Reaches
-from node.audit.grants import Grants
+from node.audit.coverage import ReplayCoverage
+from node.audit.grants import ArchiveGrants
 from node.audit.keys import AuditKeys, no_keys
-from node.audit.replay import Replay
+from node.audit.replay import ArchiveReplay
 from node.audit.report import AuditNotes, AuditReport, RelationshipAudit
-from node.audit.stores import Scratch, Source, scratch, source_at
-from node.audit.tables import LEARNED, PUBLIC, READ, Table, differences
+from node.audit.stores import AuditedStore, ScratchStore, open_audited_store, open_scratch_store
+from node.audit.tables import LEARNED, PUBLIC, READ, TableComparison, diff_table
 from node.contracts.versions import installed_contracts
 from node.network.network_file import Network
-from node.outbound.deliveries import Deliveries
-from node.register.register import Register
-from node.register.stored import stored_register
-from node.replica.application import EntryApplier
-from node.replica.assembly import handlers_for
-from node.replica.replica import Head, Watcher
-from node.store.store import each
+from node.outbound.deliveries import DeliveryRouter
+from node.register.replay import load_network_state
+from node.register.state import NetworkState
+from node.replica.assembly import build_handlers
+from node.replica.entry_applier import EntryApplier
+from node.replica.replica import LedgerHead, Watcher
+from node.store.store import fetch_all
 
 _EVERYTHING = 2**63 - 1
 
@@ -48,8 +48,8 @@ async def audit(
     """
     began = time.monotonic()
     with ExitStack() as stack:
-        source = stack.enter_context(source_at(path, network))
-        own = stack.enter_context(scratch())
+        source = stack.enter_context(open_audited_store(path, network))
+        own = stack.enter_context(open_scratch_store())
         run = _Audit(network, source, own, keys)
         head = await run.replay(watcher)
         replayed = time.monotonic() - began
@@ -77,27 +77,27 @@ async def audit(
 
 
 class _Audit:
-    def __init__(self, network: Network, source: Source, into: Scratch, keys: AuditKeys) -> None:
+    def __init__(self, network: Network, source: AuditedStore, into: ScratchStore, keys: AuditKeys) -> None:
         self.notes = AuditNotes()
         self._source = source
         self._scratch = into
         self._keys = keys
-        self._register = Register(network)
-        self._handlers = handlers_for(keys.sp, self._register, keys.ring, Deliveries(keys.sp, {}))
-        self._grants: Grants | None = None
+        self._register = NetworkState(network)
+        self._handlers = build_handlers(keys.sp, self._register, keys.ring, DeliveryRouter(keys.sp, {}))
+        self._grants: ArchiveGrants | None = None
         self._limit: int | None = None
 
-    async def replay(self, watcher: Watcher) -> Head:
+    async def replay(self, watcher: Watcher) -> LedgerHead:
         """Replay all blocks, comparing each with its stored record."""
         if self._keys.are_granted:
-            register = stored_register(self._source.connection, self._register.genesis)
-            self._grants = Grants(self._source, register, self._keys.ring.keys)
-            self._grants.put_into(self._scratch.connection)
+            register = load_network_state(self._source.connection, self._register.genesis)
+            self._grants = ArchiveGrants(self._source, register, self._keys.ring.keys)
+            self._grants.preload(self._scratch.connection)
         application = EntryApplier(self._handlers)
-        application.learn_stored(self._scratch.connection)
+        application.load_stored(self._scratch.connection)
         if self._keys.are_granted:
             self._keys.ring.keys = no_keys().ring.keys  # everything they decrypt is preloaded
-        run = Replay(self._source, self._scratch, self.notes, watcher)
+        run = ArchiveReplay(self._source, self._scratch, self.notes, watcher)
         head = await run.run(application)
         self._limit = run.limit
         return head
@@ -114,7 +114,9 @@ class _Audit:
             )
             return []
         by_relationship = self._grants.by_relationship if self._grants is not None else {}
-        reaches = Reaches(stored, own, self._keys, self._register, self._handlers.secrets, by_relationship)
+        reaches = ReplayCoverage(
+            stored, own, self._keys, self._register, self._handlers.secrets, by_relationship
+        )
         for table in (*(LEARNED if self._keys.is_own else ()), *READ):
             self._compare(table, reaches)
         if self._grants is not None:
@@ -128,16 +130,16 @@ class _Audit:
     @property
     def _opens(self) -> bool:
         """Whether to compare decrypted data. A node without keys must have decrypted nothing."""
-        return self._keys.is_own or self._keys.open_something or self._keys.are_granted
+        return self._keys.is_own or self._keys.can_decrypt or self._keys.are_granted
 
     @property
     def _end(self) -> int:
         """The position before which the replay is reliable."""
         return _EVERYTHING if self._limit is None else self._limit
 
-    def _compare(self, table: Table, reaches: Reaches | None = None) -> None:
+    def _compare(self, table: TableComparison, reaches: ReplayCoverage | None = None) -> None:
         stored, own = self._source.connection, self._scratch.connection
-        for pair in differences(stored, own, table, self._limit, self.notes.checked):
+        for pair in diff_table(stored, own, table, self._limit, self.notes.checked):
             if reaches is None or reaches.must_be_equal(table, pair):
                 position = pair.row.get("position")
                 text = f"{table.row.format(**pair.row)}: {pair.difference()}"
@@ -148,18 +150,18 @@ class _Audit:
         query = (
             "SELECT position, sp, size FROM checkpoint WHERE agrees = 0 AND position < ? ORDER BY position"
         )
-        for position, sp, size in each(self._scratch.connection, query, self._end):
+        for position, sp, size in fetch_all(self._scratch.connection, query, self._end):
             text = f"{sp} has signed another ledger than this one at size {size}"
             self.notes.find("checkpoint", text, position=position)
 
-    def _judge_attestations(self, reaches: Reaches) -> None:
+    def _judge_attestations(self, reaches: ReplayCoverage) -> None:
         """Report nodes that attested a decision different from the replay's."""
         query = (
             "SELECT position, key_id, sp, attested.contract FROM attested JOIN decided USING (position)"
             " WHERE attested.digest <> decided.digest AND position < ? ORDER BY position, sp"
         )
-        for position, key_id, sp, contract in each(self._scratch.connection, query, self._end):
-            if not reaches.can_judge(key_id, position):
+        for position, key_id, sp, contract in fetch_all(self._scratch.connection, query, self._end):
+            if not reaches.is_comparable(key_id, position):
                 continue
             text = f"{sp} has attested another decision than the replay gives, with contract {contract}"
             self.notes.find("attested", text, position=position)
@@ -169,7 +171,7 @@ class _Audit:
         if not {"decided", "outcome", "attested"} & {one.subject for one in self.notes.findings}:
             return
         query = "SELECT DISTINCT contract FROM decided ORDER BY contract LIMIT 10"
-        for (contract,) in each(self._source.connection, query):
+        for (contract,) in fetch_all(self._source.connection, query):
             if contract not in installed_contracts():
                 self.notes.not_checked.append(
                     f"outcomes of contract {contract}, which this program does not have: they can be replayed"

@@ -11,20 +11,20 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import Any
 
-from node.audit.grants import Granted
+from node.audit.grants import GrantedSecrets
 from node.audit.keys import AuditKeys
 from node.audit.report import RelationshipAudit
-from node.audit.tables import Pair, Table
-from node.register.register import Register
-from node.sealing.day_secrets import DaySecrets, Relationship
-from node.store import said_table
-from node.store.store import each
+from node.audit.tables import RowPair, TableComparison
+from node.register.state import NetworkState
+from node.sealing.day_secrets import DaySecrets, PartyPair
+from node.store import decrypted_table
+from node.store.store import fetch_all
 
 _NOTHING = 0
 
 
 @dataclass(slots=True)
-class Reach:
+class ReplayLimit:
     """The ledger position up to which one relationship's replay must equal the store.
 
     limit: None if all must be equal. reason: why there is a limit. differing: harmless differences beyond it.
@@ -35,7 +35,7 @@ class Reach:
     differing: Counter[str] = field(default_factory=Counter)
 
 
-class Reaches:
+class ReplayCoverage:
     """The replay limits of all relationships known to the store or the replay."""
 
     def __init__(
@@ -43,9 +43,9 @@ class Reaches:
         stored: sqlite3.Connection,
         own: sqlite3.Connection,
         keys: AuditKeys,
-        register: Register,
+        register: NetworkState,
         secrets: DaySecrets,
-        granted: dict[Relationship, Granted],
+        granted: dict[PartyPair, GrantedSecrets],
     ) -> None:
         self._stored = stored
         self._own = own
@@ -53,17 +53,17 @@ class Reaches:
         self._register = register
         self._secrets = secrets
         self._granted = granted
-        self._of: dict[Relationship, Reach] = {}
+        self._of: dict[PartyPair, ReplayLimit] = {}
         theirs, ours = _chains(stored), _chains(own)
         halted = _halted(stored, own)
         for relationship in sorted({*theirs, *ours, *granted}):
             reach = self._reach(relationship, theirs.get(relationship), ours.get(relationship))
             if halted.limit is not None and (reach.limit is None or halted.limit < reach.limit):
-                reach = Reach(halted.limit, halted.reason)
+                reach = ReplayLimit(halted.limit, halted.reason)
             self._of[relationship] = reach
         self.unknown: Counter[str] = Counter()
 
-    def must_be_equal(self, table: Table, pair: Pair) -> bool:
+    def must_be_equal(self, table: TableComparison, pair: RowPair) -> bool:
         """Return whether a differing row is an error; count it if it is beyond the replay limit."""
         position = pair.row.get("position")
         relationship = self._relationship(table, pair)
@@ -72,14 +72,14 @@ class Reaches:
             beyond = min(limits, default=None) if self._keys.is_own else (_NOTHING if limits else None)
             counter = self.unknown
         else:
-            reach = self._of.setdefault(relationship, Reach())
+            reach = self._of.setdefault(relationship, ReplayLimit())
             beyond, counter = reach.limit, reach.differing
         if beyond is None or (position is not None and position < beyond):
             return True
         counter[table.many] += 1
         return False
 
-    def can_judge(self, key_id: bytes, position: int) -> bool:
+    def is_comparable(self, key_id: bytes, position: int) -> bool:
         """Return whether the replay is reliable at a position, for the relationship of `key_id`."""
         secret = self._secrets.by_id(key_id)
         reach = self._of.get((secret.broker, secret.investor)) if secret is not None else None
@@ -97,30 +97,30 @@ class Reaches:
             for (broker, investor), reach in self._of.items()
         ]
 
-    def _reach(self, relationship: Relationship, theirs: Any, ours: Any) -> Reach:
+    def _reach(self, relationship: PartyPair, theirs: Any, ours: Any) -> ReplayLimit:
         destroyed = [day for lei in relationship for day in self._register.shredded.get(lei, ())]
         if not self._keys.is_own:
             if theirs is None or not theirs[1]:
-                return Reach(_NOTHING, "this store does not read it from its beginning")
+                return ReplayLimit(_NOTHING, "this store does not read it from its beginning")
             if reason := self._missing(relationship, ours):
-                return Reach(_NOTHING, reason)
+                return ReplayLimit(_NOTHING, reason)
         if destroyed and (first := self._first_key(min(destroyed))) is not None:
             days = ", ".join(sorted({day.isoformat() for day in destroyed}))
-            return Reach(first, f"{days} of it was destroyed")
+            return ReplayLimit(first, f"{days} of it was destroyed")
         if not self._keys.is_own and (unknown := self._unknown_rules(relationship)) is not None:
             return unknown
         if not self._keys.is_own and ours[0] != theirs[0]:
             return self._granted_upto(ours[0])
-        return Reach()
+        return ReplayLimit()
 
-    def _unknown_rules(self, relationship: Relationship) -> Reach | None:
+    def _unknown_rules(self, relationship: PartyPair) -> ReplayLimit | None:
         """Return the limit set by the first rules that were not granted; None if all were."""
         for position, act in self._register.agreed.versions(*relationship):
             if not self._register.agreed.is_known(act):
-                return Reach(position, f"its rules, version {act.version}, were not granted")
+                return ReplayLimit(position, f"its rules, version {act.version}, were not granted")
         return None
 
-    def _missing(self, relationship: Relationship, ours: Any) -> str:
+    def _missing(self, relationship: PartyPair, ours: Any) -> str:
         """Explain why the keys do not open a relationship from its start; empty if they do."""
         if ours is not None and ours[1]:
             return ""
@@ -130,7 +130,7 @@ class Reaches:
         day = self._day_of(granted.beyond[0].previous)
         return f"its secret of {day} was not granted, so it cannot be replayed from its beginning"
 
-    def _granted_upto(self, last: bytes) -> Reach:
+    def _granted_upto(self, last: bytes) -> ReplayLimit:
         secret = self._secrets.by_id(last)
         query = (
             "SELECT MIN(position) FROM temp.key_entry WHERE key_id NOT IN (SELECT key_id FROM day_key)"
@@ -138,7 +138,7 @@ class Reaches:
         )
         (limit,) = self._own.execute(query, (last,)).fetchone()
         upto = f"of {secret.day}" if secret is not None else "that these keys open"
-        return Reach(limit or _NOTHING, f"these keys open its secrets up to that {upto}")
+        return ReplayLimit(limit or _NOTHING, f"these keys open its secrets up to that {upto}")
 
     def _first_key(self, day: datetime.date) -> int | None:
         """The position of the first secret of a day or a later one, whoever's; None where there is none."""
@@ -147,10 +147,10 @@ class Reaches:
         return int(found) if found is not None else None
 
     def _day_of(self, key_id: bytes) -> str:
-        rows = each(self._own, "SELECT day FROM temp.key_entry WHERE key_id = ?", key_id)
+        rows = fetch_all(self._own, "SELECT day FROM temp.key_entry WHERE key_id = ?", key_id)
         return str(rows[0][0]) if rows else "an unknown day"
 
-    def _relationship(self, table: Table, pair: Pair) -> Relationship | None:
+    def _relationship(self, table: TableComparison, pair: RowPair) -> PartyPair | None:
         row = pair.row
         if table.name == "state":
             return self._of_record(row)
@@ -163,19 +163,19 @@ class Reaches:
     def _key_at(self, position: int | None) -> bytes | None:
         """Return the key id of the submission at a position, from either store."""
         for connection in (self._own, self._stored):
-            rows = each(connection, "SELECT key_id FROM decided WHERE position = ?", position)
-            key_id = rows[0][0] if rows else said_table.key_at(connection, position)
+            rows = fetch_all(connection, "SELECT key_id FROM decided WHERE position = ?", position)
+            key_id = rows[0][0] if rows else decrypted_table.key_at(connection, position)
             if key_id is not None:
                 return bytes(key_id)
         return None
 
-    def _of_record(self, row: dict[str, Any]) -> Relationship | None:
+    def _of_record(self, row: dict[str, Any]) -> PartyPair | None:
         """The relationship of a record: in its key, in its half, or in what it names."""
         kind, _, rest = row["key"].partition("/")
         if kind == "half":
             for connection in (self._own, self._stored):
                 query = "SELECT value FROM state WHERE key = ?"
-                for (value,) in each(connection, query, f"half/{rest.partition('/')[0]}"):
+                for (value,) in fetch_all(connection, query, f"half/{rest.partition('/')[0]}"):
                     if found := _parties(value):
                         return found
             return None
@@ -185,7 +185,7 @@ class Reaches:
         return (broker, others.partition("/")[0]) if slash else None
 
 
-def _halted(stored: sqlite3.Connection, own: sqlite3.Connection) -> Reach:
+def _halted(stored: sqlite3.Connection, own: sqlite3.Connection) -> ReplayLimit:
     """Return the limit from which the node or the replay could not match."""
     reasons = (
         (
@@ -200,13 +200,13 @@ def _halted(stored: sqlite3.Connection, own: sqlite3.Connection) -> Reach:
         for connection, why in reasons
     ]
     return min(
-        (Reach(at, why) for at, why in found if at is not None),
+        (ReplayLimit(at, why) for at, why in found if at is not None),
         key=lambda one: one.limit or 0,
-        default=Reach(),
+        default=ReplayLimit(),
     )
 
 
-def _parties(value: str) -> Relationship | None:
+def _parties(value: str) -> PartyPair | None:
     try:
         half = json.loads(value)
     except ValueError:
@@ -215,17 +215,17 @@ def _parties(value: str) -> Relationship | None:
     return (str(found[0]), str(found[1])) if None not in found else None
 
 
-def _matters(reach: Reach) -> bool:
+def _matters(reach: ReplayLimit) -> bool:
     return reach.limit == _NOTHING or bool(reach.differing)
 
 
-def _reason(reach: Reach) -> str:
+def _reason(reach: ReplayLimit) -> str:
     if reach.limit == _NOTHING:
         return reach.reason
     counts = ", ".join(f"{count} {what}" for what, count in sorted(reach.differing.items()))
     return f"{reach.reason}: from position {reach.limit} on, {counts} differ, which is no sign of a fault"
 
 
-def _chains(connection: sqlite3.Connection) -> dict[Relationship, tuple[bytes, bool]]:
-    rows = each(connection, "SELECT broker, investor, last, complete FROM chain")
+def _chains(connection: sqlite3.Connection) -> dict[PartyPair, tuple[bytes, bool]]:
+    rows = fetch_all(connection, "SELECT broker, investor, last, complete FROM chain")
     return {(broker, investor): (last, bool(complete)) for broker, investor, last, complete in rows}

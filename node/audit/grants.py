@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from node.audit.report import AuditNotes
-from node.audit.stores import Source
+from node.audit.stores import AuditedStore
 from node.keys.node_keys import NodeKeys
 from node.ledger.entry import (
     DocumentEntry,
@@ -22,27 +22,27 @@ from node.ledger.entry import (
     SealedEntry,
     decode_entry,
 )
-from node.register.register import Register
-from node.sealing.day_secrets import Chain, Relationship, store_chain, store_day_key
-from node.sealing.document import open_document
-from node.sealing.documents import is_own, store_document
-from node.sealing.sealing import FIRST, DaySecret, SealingError, open_grant, open_sealed
-from node.store import said_table
+from node.register.state import NetworkState
+from node.sealing.cipher import FIRST, DaySecret, EncryptionError, decrypt_entry, decrypt_grant
+from node.sealing.day_secrets import PartyPair, SecretChain, store_chain, store_day_key
+from node.sealing.document import decrypt_document
+from node.sealing.document_store import is_internal_document, store_document
+from node.store import decrypted_table
 
 _GRANTING = (bytes([EntryKind.GRANT]), bytes([EntryKind.DOCUMENT]))
 
 
-class Granted(NamedTuple):
+class GrantedSecrets(NamedTuple):
     """A relationship's granted day secrets. chain: unbroken from the first. beyond: after a gap."""
 
     chain: tuple[DaySecret, ...]
     beyond: tuple[DaySecret, ...]
 
 
-class Grants:
+class ArchiveGrants:
     """All day secrets and documents that an archive grants to the holder of some keys."""
 
-    def __init__(self, source: Source, register: Register, keys: NodeKeys) -> None:
+    def __init__(self, source: AuditedStore, register: NetworkState, keys: NodeKeys) -> None:
         self._network = register.id
         self._register = register
         self._keys = keys
@@ -50,7 +50,7 @@ class Grants:
         self._documents: dict[bytes, tuple[bytes, int]] = {}
         for row in source.all_blocks():
             for number, raw in enumerate(row.raw_entries()):
-                with suppress(EntryInvalidError, SealingError):  # nodes ignore it too
+                with suppress(EntryInvalidError, EncryptionError):  # nodes ignore it too
                     entry = decode_entry(raw) if raw[1:2] in _GRANTING else None
                     if isinstance(entry, GrantEntry):
                         self._take(entry, row.sp or "", row.first + number)
@@ -58,7 +58,7 @@ class Grants:
                         self._take_document(entry, raw, row.first + number)
         self.by_relationship = _chained(secret for secret, *_ in self._found.values())
 
-    def put_into(self, connection: sqlite3.Connection) -> None:
+    def preload(self, connection: sqlite3.Connection) -> None:
         """Load the secrets and documents needed to replay matching into an empty store."""
         for name, (raw, position) in self._documents.items():
             store_document(connection, name, raw, position)
@@ -68,14 +68,14 @@ class Grants:
                 store_day_key(connection, entry, position)
             if granted.chain:
                 last = granted.chain[-1]
-                chain = Chain(last.key_id, last.day, retired=True, complete=True, granted=True)
+                chain = SecretChain(last.key_id, last.day, retired=True, complete=True, granted=True)
                 store_chain(connection, (broker, investor), chain)
 
-    def compare_beyond(self, source: Source, notes: AuditNotes) -> None:
+    def compare_beyond(self, source: AuditedStore, notes: AuditNotes) -> None:
         """Decrypt submissions with the secrets after a gap, and compare them with the stored ones."""
         for granted in self.by_relationship.values():
             for secret in granted.beyond:
-                for row in said_table.rows_with_key(source.connection, secret.key_id):
+                for row in decrypted_table.rows_with_key(source.connection, secret.key_id):
                     if _opened(source.entry_at(row.position), secret, row.sp) == row.submission:
                         notes.checked["submissions opened, without replay"] += 1
                     else:
@@ -84,12 +84,12 @@ class Grants:
 
     def _take_document(self, entry: DocumentEntry, raw: bytes, position: int) -> None:
         keys = {name: [own.encryption.private] for name, own in self._keys.institutions.items()}
-        document = open_document(entry, self._network, keys)
-        if document is not None and not is_own(document):  # matching needs no private ones
+        document = decrypt_document(entry, self._network, keys)
+        if document is not None and not is_internal_document(document):  # matching needs no private ones
             self._documents.setdefault(entry.document_id, (raw, position))
 
     def _take(self, entry: GrantEntry, sp: str, position: int) -> None:
-        opened = open_grant(entry, self._network, self._keys.opening_keys(entry.day))
+        opened = decrypt_grant(entry, self._network, self._keys.decryption_keys(entry.day))
         if opened is None:
             return
         relationship = (opened.secret.broker, opened.secret.investor)
@@ -98,27 +98,27 @@ class Grants:
             self._found.setdefault(entry.key_id, (opened.secret, entry, position))
 
 
-def _chained(secrets: Iterable[DaySecret]) -> dict[Relationship, Granted]:
-    by_relationship: dict[Relationship, dict[bytes, DaySecret]] = defaultdict(dict)
+def _chained(secrets: Iterable[DaySecret]) -> dict[PartyPair, GrantedSecrets]:
+    by_relationship: dict[PartyPair, dict[bytes, DaySecret]] = defaultdict(dict)
     for secret in secrets:
         by_relationship[secret.broker, secret.investor][secret.previous] = secret
     return {relationship: _granted(after) for relationship, after in by_relationship.items()}
 
 
-def _granted(after: dict[bytes, DaySecret]) -> Granted:
+def _granted(after: dict[bytes, DaySecret]) -> GrantedSecrets:
     """Split secrets, keyed by their predecessor, into the unbroken chain and the rest."""
     chain: list[DaySecret] = []
     last = FIRST
     while last in after:
         chain.append(after.pop(last))
         last = chain[-1].key_id
-    return Granted(tuple(chain), tuple(sorted(after.values(), key=lambda secret: secret.day)))
+    return GrantedSecrets(tuple(chain), tuple(sorted(after.values(), key=lambda secret: secret.day)))
 
 
 def _opened(raw: bytes | None, secret: DaySecret, sp: str) -> str | None:
     """Decrypt an entry to the text that a store holds; None if this secret does not open it."""
-    with suppress(EntryInvalidError, SealingError):
+    with suppress(EntryInvalidError, EncryptionError):
         entry = decode_entry(raw) if raw is not None else None
         if isinstance(entry, SealedEntry):
-            return open_sealed(entry, secret, sp).decode("utf-8", "backslashreplace")
+            return decrypt_entry(entry, secret, sp).decode("utf-8", "backslashreplace")
     return None

@@ -11,10 +11,10 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from node.keys.grantee import KEY_FILE, load_grantee
 from node.keys.keyring import KeyRing
-from node.keys.node_keys import InstitutionKeys, NodeKeys, signing_text
+from node.keys.node_keys import InstitutionKeys, NodeKeys, format_signing_key
 from node.keys.wrapping import Protection
 from node.network.network_file import Network
-from node.setup.key_protection import protection
+from node.setup.key_protection import load_key_protection
 from node.setup.settings import NodeSettings
 
 NOBODY = "auditor"  # placeholder SP name that acts for no institution
@@ -35,7 +35,7 @@ class AuditKeys:
     are_granted: bool = False
 
     @property
-    def open_something(self) -> bool:
+    def can_decrypt(self) -> bool:
         """Whether there is any institution key to decrypt with."""
         return bool(self.ring.keys.institutions)
 
@@ -45,17 +45,17 @@ def no_keys() -> AuditKeys:
     return AuditKeys("none", NOBODY, KeyRing(_only_reading({})))
 
 
-def own_keys(settings: NodeSettings, *, is_own: bool) -> AuditKeys:
+def load_own_keys(settings: NodeSettings, *, is_own: bool) -> AuditKeys:
     """Load a node's keys. is_own: its own store is audited. Raises KeyFileError, SecretFileError."""
-    ring = KeyRing.load(settings.keys_folder, protection(settings))
+    ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
     return AuditKeys(f"those of {settings.sp}", settings.sp, ring, is_own=is_own)
 
 
-def keys_in(folder: Path, protected: Protection, network: Network) -> AuditKeys:
+def load_audit_keys(folder: Path, protected: Protection, network: Network) -> AuditKeys:
     """Load a grantee's or founding member's keys from a folder. Raises KeyFileError."""
     if not (folder / KEY_FILE).exists():
         ring = KeyRing.load(folder, protected)
-        known_as = signing_text(ring.keys.signing.public_key())
+        known_as = format_signing_key(ring.keys.signing.public_key())
         sp = next((member.sp for member in network.members if member.signing_key == known_as), NOBODY)
         return AuditKeys(f"those of {sp}" if sp != NOBODY else f"those in {folder}", sp, ring)
     grantee = load_grantee(folder, protected)

@@ -20,7 +20,7 @@ from pydantic import ValidationError
 
 from adapters.messages import CodedText
 from node.audit.scrub import Follow, OpenBlock, ScrubFinding, ScrubReport, scrub
-from node.audit.scrub_following import following
+from node.audit.scrub_verifier import build_verifier
 from node.base.private_file import write_private
 from node.network.network_file import Network
 from node.setup.settings import NodeSettings
@@ -43,20 +43,20 @@ async def scrub_nightly(settings: NodeSettings, network: Network, store: Store) 
     path = settings.data_folder / STORE_FILE
 
     async def job() -> ScrubReport:
-        return await gentle_scrub(path, partial(following, network))
+        return await scrub_in_background(path, partial(build_verifier, network))
 
     async def alarm(report: ScrubReport) -> None:
         of_store = [one for one in report.findings if one.old_day is None]
         if not of_store:
-            return  # node.backup.watching_files raises the alarm for archived days
+            return  # node.backup.archive_alarms raises the alarm for archived days
         count, first = report.found - len(report.findings) + len(of_store), of_store[0].text
         text = CodedText("alarm_scrub", count=count, first=first)
         await store.write(lambda connection: raise_alarm(connection, "scrub", text))
 
-    await nightly(settings.data_folder, settings.scrub_at, ZoneInfo(network.time_zone), job, alarm)
+    await run_nightly(settings.data_folder, settings.scrub_at, ZoneInfo(network.time_zone), job, alarm)
 
 
-async def nightly(
+async def run_nightly(
     data_folder: Path,
     at: time,
     zone: ZoneInfo,
@@ -106,7 +106,7 @@ Reader = Callable[[sqlite3.Connection], tuple[OpenBlock, Follow]]
 """Factory for the callbacks that decode and verify blocks, given the scrub's connection."""
 
 
-async def gentle_scrub(path: Path, reader: Reader) -> ScrubReport:
+async def scrub_in_background(path: Path, reader: Reader) -> ScrubReport:
     """Scrub a store in a throttled thread. Raises StoreError.
 
     On cancellation, wait until the thread has released the store, so that the caller can close it.

@@ -13,18 +13,18 @@ from typing import Any, NamedTuple
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
 from node.audit.report import AuditNotes
-from node.audit.stores import Scratch, Source, StoredBlock
-from node.base.named_tasks import first_of
-from node.keys.node_keys import signing_public_key
+from node.audit.stores import AuditedStore, ScratchStore, StoredBlock
+from node.base.named_tasks import first_exception
+from node.keys.node_keys import parse_signing_key
 from node.ledger.block import block_digest
-from node.ledger.checkpoint import CheckpointInvalidError, member_cosigned_at, parse_checkpoint
+from node.ledger.checkpoint import CheckpointInvalidError, parse_checkpoint, verify_member_cosignature
 from node.ledger.entry import CheckpointEntry, EntryInvalidError, EntryKind, KeyEntry, decode_entry
-from node.ledger.ledger import Answerer, Finding, LedgerUnavailableError
+from node.ledger.ledger import LedgerFinding, LedgerUnavailableError, PeerHandler
 from node.ledger.tree import root
-from node.register.register import Register
-from node.replica.application import EntryApplier
-from node.replica.replica import Head, Progress, Replica, Watcher, head
-from node.store.store import each
+from node.register.state import NetworkState
+from node.replica.entry_applier import EntryApplier
+from node.replica.replica import CatchUpReporter, LedgerHead, Replica, Watcher, head
+from node.store.store import fetch_all
 
 # The ledger's KEY entries with their unencrypted days, to tell which days could not be decrypted.
 KEY_TABLE = "CREATE TEMP TABLE key_entry (position INTEGER PRIMARY KEY, key_id BLOB, day TEXT)"
@@ -42,34 +42,34 @@ _IN_WORDS = {
 }
 
 
-class Expected(NamedTuple):
+class ExpectedBlock(NamedTuple):
     """A block as the audited store records it. columns: ordered as _COMPARED. kinds: entry kinds."""
 
     columns: tuple[Any, ...]
     kinds: tuple[int, ...]
 
 
-class Replay:
+class ArchiveReplay:
     """A replay of one archive into a scratch store, which notes every differing block."""
 
-    def __init__(self, source: Source, into: Scratch, notes: AuditNotes, watcher: Watcher) -> None:
+    def __init__(self, source: AuditedStore, into: ScratchStore, notes: AuditNotes, watcher: Watcher) -> None:
         self._source = source
         self._scratch = into
         self._notes = notes
         self._watcher = watcher
         self._total = source.height()
         self._waiting: deque[StoredBlock] = deque()
-        self._expected: deque[Expected] = deque()
+        self._expected: deque[ExpectedBlock] = deque()
         self._handed_out: int | None = None
         self._applied = 0
-        self._sound = Head(0, 0, "")
+        self._sound = LedgerHead(0, 0, "")
         self._moved: int | None = None
         self._have_parted = self._is_broken = False
         self._ended = asyncio.Event()
-        self._register: Register | None = None
+        self._register: NetworkState | None = None
         into.connection.execute(KEY_TABLE)
 
-    async def run(self, application: EntryApplier) -> Head:
+    async def run(self, application: EntryApplier) -> LedgerHead:
         """Apply and compare all blocks, and return the ledger head reached."""
         self._register = application.register
         replica = Replica(
@@ -88,13 +88,13 @@ class Replay:
             task.cancel()
         await asyncio.wait({applying, ended})
         if not applying.cancelled() and (error := applying.exception()) is not None:
-            raise first_of(error)
+            raise first_exception(error)
         if self._moved is not None:
             self._part()
         self._source.freeze()
         self._look_at_the_rest()
         at = self._reached()
-        return Head(at.sequence, at.size, root(self._scratch.connection, at.size).hex())
+        return LedgerHead(at.sequence, at.size, root(self._scratch.connection, at.size).hex())
 
     @property
     def limit(self) -> int | None:
@@ -116,17 +116,17 @@ class Replay:
         self._expect(row)
         return row
 
-    def applied(self, sequence: int) -> None:
+    def compare_applied(self, sequence: int) -> None:
         """Compare the blocks applied up to `sequence` with the audited store's records."""
         query = f"{_APPLIED} AND sequence <= ? ORDER BY sequence"
-        for number, *own in each(self._scratch.connection, query, self._applied, sequence):
+        for number, *own in fetch_all(self._scratch.connection, query, self._applied, sequence):
             if not self._have_parted:
                 self._compare(number, self._expected.popleft(), tuple(own))
         self._applied = sequence
         self._watcher(min(sequence, self._total), self._total)
         self._end_if_compared()
 
-    def _reached(self) -> Head:
+    def _reached(self) -> LedgerHead:
         return self._sound if self._have_parted else head(self._scratch.connection)
 
     def _may_follow(self, after: int, row: StoredBlock) -> bool:
@@ -140,7 +140,7 @@ class Replay:
     def _expect(self, row: StoredBlock) -> None:
         entries = row.raw_entries()
         columns = (row.digest, row.sp, row.seq, row.first, row.entries, row.fault, row.state, row.time)
-        self._expected.append(Expected(columns, tuple(map(_kind, entries))))
+        self._expected.append(ExpectedBlock(columns, tuple(map(_kind, entries))))
         for number, raw in enumerate(entries):
             if _kind(raw) == EntryKind.KEY:
                 self._note_key(row.first + number, raw)
@@ -154,12 +154,12 @@ class Replay:
             values = (position, entry.key_id, entry.day.isoformat())
             self._scratch.connection.execute("INSERT OR IGNORE INTO temp.key_entry VALUES (?, ?, ?)", values)
 
-    def _compare(self, sequence: int, stored: Expected, own: tuple[Any, ...]) -> None:
+    def _compare(self, sequence: int, stored: ExpectedBlock, own: tuple[Any, ...]) -> None:
         """Compare one block. After two misplaced blocks in a row, stop comparing."""
         differing = [i for i, name in enumerate(_COMPARED) if stored.columns[i] != own[i]]
         if not {_FIRST, _ENTRIES} & set(differing):
             self._moved = None
-            self._sound = Head(sequence, own[_FIRST] + own[_ENTRIES], "")
+            self._sound = LedgerHead(sequence, own[_FIRST] + own[_ENTRIES], "")
         elif self._moved is None:
             self._moved = sequence
         else:
@@ -177,7 +177,7 @@ class Replay:
         self._have_parted = True
         self._ended.set()
 
-    def _take_stock(self, first: int, stored: Expected) -> None:
+    def _take_stock(self, first: int, stored: ExpectedBlock) -> None:
         """Count a valid block's entries, and verify its checkpoints' signatures."""
         for number, kind in enumerate(stored.kinds):
             self._notes.entries[_NAMES.get(kind, "of no known kind")] += 1
@@ -192,7 +192,7 @@ class Replay:
         if self._scratch.connection.execute(query, (position,)).fetchone() is not None:
             return True
         assert self._register is not None, "it runs"
-        past = map(signing_public_key, self._register.past_keys(sp))
+        past = map(parse_signing_key, self._register.past_keys(sp))
         return _is_signed_with(self._source.entry_at(position), sp, past)
 
     def _end_if_compared(self) -> None:
@@ -218,10 +218,10 @@ class Replay:
         )
 
 
-class _Steps(Progress):
+class _Steps(CatchUpReporter):
     """Progress listener that compares each batch the replica has applied."""
 
-    def __init__(self, replay: Replay) -> None:
+    def __init__(self, replay: ArchiveReplay) -> None:
         super().__init__()
         self._replay = replay
 
@@ -229,14 +229,14 @@ class _Steps(Progress):
         """Do nothing: the replay has no target."""
 
     def note(self, sequence: int) -> None:
-        """See Progress."""
-        self._replay.applied(sequence)
+        """See CatchUpReporter."""
+        self._replay.compare_applied(sequence)
 
 
 class _Archive:
     """A read-only Ledger over a store's archived blocks, with no members to query."""
 
-    def __init__(self, replay: Replay) -> None:
+    def __init__(self, replay: ArchiveReplay) -> None:
         self._replay = replay
 
     async def append(self, block: bytes, message_id: str, read: int | None = None) -> int:  # noqa: ARG002 - as a Ledger has them
@@ -258,11 +258,11 @@ class _Archive:
         """See Ledger."""
         raise LedgerUnavailableError("an archive has no members")
 
-    async def answer(self, sp: str, answerer: Answerer) -> None:  # noqa: ARG002 - as a Ledger has them
+    async def answer(self, sp: str, answerer: PeerHandler) -> None:  # noqa: ARG002 - as a Ledger has them
         """See Ledger."""
         await asyncio.Event().wait()
 
-    async def check(self) -> tuple[Finding, ...]:
+    async def check(self) -> tuple[LedgerFinding, ...]:
         """See Ledger; there is nothing to set."""
         return ()
 
@@ -281,7 +281,7 @@ def _is_signed_with(raw: bytes | None, sp: str, keys: Iterable[Ed25519PublicKey]
         return False
     for key in keys:
         with suppress(CheckpointInvalidError):
-            return len(signatures) == 1 and member_cosigned_at(said, signatures[0], sp, key) >= 0
+            return len(signatures) == 1 and verify_member_cosignature(said, signatures[0], sp, key) >= 0
     return False
 
 

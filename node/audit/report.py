@@ -2,12 +2,12 @@
 
 from collections import Counter
 
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 
 FINDINGS_MAX = 100  # per subject; the first ones show what happened
 
 
-class AuditFinding(PrintedModel):
+class AuditFinding(OutputModel):
     """An inconsistency found by an audit. sequence: of the block. position: of the entry.
 
     subject: "block", "tree", or the name of a store table.
@@ -19,7 +19,7 @@ class AuditFinding(PrintedModel):
     text: str
 
 
-class RelationshipAudit(PrintedModel):
+class RelationshipAudit(OutputModel):
     """How far the contract was replayed for a relationship. broker, investor: LEIs.
 
     replayed: whole, in part, or not at all. reason: why not all of it, empty where it is whole.
@@ -31,7 +31,7 @@ class RelationshipAudit(PrintedModel):
     reason: str
 
 
-class AuditReport(PrintedModel):
+class AuditReport(OutputModel):
     """The result of an archive audit.
 
     network_id, root: hexadecimal. keys: their owner. sequence, size, root: the last block, entry count and

@@ -12,13 +12,13 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
 
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 from node.ledger.block import Block, BlockInvalidError, block_digest
-from node.replica.replica import Head, head
+from node.replica.replica import LedgerHead, head
 from node.store import archive_table
-from node.store.integrity import BLOCKS, MESSAGES, structure, unlike_digest
-from node.store.sealed_days import SealedDays
-from node.store.store import each
+from node.store.archived_days import ArchivedDayReader
+from node.store.integrity import BLOCKS, MESSAGES, find_digest_mismatches, find_structure_damage
+from node.store.store import fetch_all
 
 FINDINGS_MAX = 1_000
 _CHUNK_BLOCKS = 32  # of at most 900 KiB
@@ -33,7 +33,7 @@ Rest = Callable[[float], None]
 """Callback between reads, given the last read's duration in seconds. It may raise to stop the scrub."""
 
 
-class ScrubFinding(PrintedModel):
+class ScrubFinding(OutputModel):
     """Damage found by a scrub. sequence: of the affected block, if any.
 
     old_day: the archived day whose file is missing or damaged; None if the damage is in the store.
@@ -44,7 +44,7 @@ class ScrubFinding(PrintedModel):
     old_day: str | None = None
 
 
-class ScrubReport(PrintedModel):
+class ScrubReport(OutputModel):
     """The result of a scrub, an integrity check that rereads the archive.
 
     blocks, entries, bytes: the amount read, from the first block on. messages: the number of raw client
@@ -124,7 +124,7 @@ class _Scrub:
 
     def sealed_days(self) -> bool:
         """Read the files of old days. Without one of them the archive cannot be followed."""
-        with closing(SealedDays(self.connection)) as days:
+        with closing(ArchivedDayReader(self.connection)) as days:
             for day, text in days.faults(self.pause):
                 self.find(None, text, day)
         return not self.found
@@ -151,7 +151,7 @@ class _Scrub:
 
     def blocks_in_store(self) -> None:
         """Check the blocks that are there against their digests alone."""
-        for text in unlike_digest(self.connection, BLOCKS, _EVERYTHING, self.pause):
+        for text in find_digest_mismatches(self.connection, BLOCKS, _EVERYTHING, self.pause):
             self.find(None, text)
 
     def chunk(self, after: int, last: int) -> Iterator[Any]:
@@ -159,11 +159,11 @@ class _Scrub:
         query = f"SELECT {_COLUMNS} FROM archive WHERE sequence"  # noqa: S608 - a constant
         end = min(after + _CHUNK_BLOCKS, last)
         try:
-            yield from each(self.connection, f"{query} BETWEEN ? AND ?", after + 1, end)
+            yield from fetch_all(self.connection, f"{query} BETWEEN ? AND ?", after + 1, end)
         except sqlite3.DatabaseError:
             for sequence in range(after + 1, end + 1):
                 try:
-                    yield from each(self.connection, f"{query} = ?", sequence)
+                    yield from fetch_all(self.connection, f"{query} = ?", sequence)
                 except sqlite3.DatabaseError as error:
                     self.find(sequence, f"it cannot be read: {error}")
 
@@ -213,19 +213,19 @@ class _Scrub:
         """Check raw client messages against their digests, and run SQLite's integrity check."""
         try:
             (self.messages,) = self.connection.execute("SELECT COUNT(*) FROM raw").fetchone()
-            tables = each(self.connection, "SELECT name FROM sqlite_master WHERE type = 'table'")
+            tables = fetch_all(self.connection, "SELECT name FROM sqlite_master WHERE type = 'table'")
         except sqlite3.DatabaseError as error:
             self.find(None, f"SQLite: {error}")
             return
-        for text in unlike_digest(self.connection, MESSAGES, _EVERYTHING, self.pause):
+        for text in find_digest_mismatches(self.connection, MESSAGES, _EVERYTHING, self.pause):
             self.find(None, text)
         for (table,) in tables:
-            for text in structure(self.connection, "integrity_check", table):
+            for text in find_structure_damage(self.connection, "integrity_check", table):
                 self.find(None, text)
             self.pause()
 
 
-def _ends(connection: sqlite3.Connection) -> tuple[Head, int]:
+def _ends(connection: sqlite3.Connection) -> tuple[LedgerHead, int]:
     """The node's head and the last block that is archived, of one moment."""
     connection.execute("BEGIN")
     try:

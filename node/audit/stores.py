@@ -18,7 +18,7 @@ from node.setup.settings import SettingsError
 from node.store import archive_table
 from node.store.connections import connect
 from node.store.file import CACHE_KIB, SCHEMA, as_store_error
-from node.store.store import STORE_FILE, Job, Result, Store, each, read_store, setting
+from node.store.store import STORE_FILE, Job, Result, Store, fetch_all, read_setting, read_store
 
 CHUNK_BLOCKS = 32  # of at most 900 KiB
 
@@ -52,7 +52,7 @@ class StoredBlock(NamedTuple):
             return []
 
 
-class Source:
+class AuditedStore:
     """Read-only access to the store being audited."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
@@ -65,7 +65,7 @@ class Source:
 
     def blocks(self, after: int) -> list[StoredBlock]:
         """Return the next few blocks after a sequence."""
-        return [StoredBlock(*row) for row in each(self.connection, _BLOCKS, after, CHUNK_BLOCKS)]
+        return [StoredBlock(*row) for row in fetch_all(self.connection, _BLOCKS, after, CHUNK_BLOCKS)]
 
     def all_blocks(self) -> Iterator[StoredBlock]:
         """Yield all archived blocks in order."""
@@ -84,7 +84,8 @@ class Source:
         """Begin a read transaction, so that all further reads see one snapshot."""
         if not self._is_frozen:
             self.connection.execute("BEGIN")
-            each(self.connection, "SELECT COUNT(*) FROM chain")  # a transaction begins where it first reads
+            # a transaction begins where it first reads
+            fetch_all(self.connection, "SELECT COUNT(*) FROM chain")
             self._is_frozen = True
 
     @property
@@ -94,7 +95,7 @@ class Source:
 
 
 @contextmanager
-def source_at(path: Path, network: Network) -> Iterator[Source]:
+def open_audited_store(path: Path, network: Network) -> Iterator[AuditedStore]:
     """Open the store at `path`, which must belong to `network`. Raises SettingsError, StoreError."""
     if not path.is_file():
         raise SettingsError(f"{path} is no file: give the path of a node's yakujo.db, or of a copy")
@@ -103,17 +104,17 @@ def source_at(path: Path, network: Network) -> Iterator[Source]:
         # Altered text may not be UTF-8 any more, and is to be compared all the same.
         connection.text_factory = lambda raw: raw.decode("utf-8", "surrogateescape")
         try:
-            known = setting(connection, "network")
+            known = read_setting(connection, "network")
             if known not in (None, network.id.hex()):
                 raise SettingsError(
                     f"{path} belongs to another network, with the id {known}: give this network's store"
                 )
-            yield Source(connection)
+            yield AuditedStore(connection)
         except sqlite3.DatabaseError as error:
             raise as_store_error(path, "read", error) from error
 
 
-class Scratch(Store):
+class ScratchStore(Store):
     """A temporary store for a replay: jobs run in the caller's thread, without syncing to disk."""
 
     def __init__(self, path: Path, connection: sqlite3.Connection) -> None:
@@ -129,7 +130,7 @@ class Scratch(Store):
 
 
 @contextmanager
-def scratch() -> Iterator[Scratch]:
+def open_scratch_store() -> Iterator[ScratchStore]:
     """Create an empty store in a private temporary folder, which is deleted on exit."""
     with TemporaryDirectory(prefix="yakujo-audit-") as folder:
         path = Path(folder) / STORE_FILE
@@ -137,4 +138,4 @@ def scratch() -> Iterator[Scratch]:
             for pragma in ("journal_mode = OFF", "synchronous = OFF", f"cache_size = -{CACHE_KIB}"):
                 connection.execute(f"PRAGMA {pragma}")
             connection.executescript(SCHEMA.read_text(encoding="utf-8"))
-            yield Scratch(path, connection)
+            yield ScratchStore(path, connection)

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 
 @dataclass(frozen=True, slots=True)
-class Table:
+class TableComparison:
     """Rules for comparing one table between the audited and the replayed store.
 
     row: template that describes a row. many: plural noun for rows. leave_out: columns that do not follow from
@@ -30,7 +30,7 @@ class Table:
     within: str | None = None
 
 
-class Pair(NamedTuple):
+class RowPair(NamedTuple):
     """One row in the audited (`stored`) and the replayed (`own`) store; None where it is missing."""
 
     stored: dict[str, Any] | None
@@ -59,16 +59,16 @@ _FINALITY = {"finality": "CASE finality WHEN 'provisional' THEN 'open' ELSE fina
 
 # Tables that can be computed without keys.
 PUBLIC = (
-    Table(
+    TableComparison(
         "tile",
         "tile {number} of level {level}",
         "tiles of the tree",
         within="(number + 1) << (8 * (level + 1)) <= :size",
     ),
-    Table("checkpoint", "the checkpoint of {sp}", "checkpoints", within=_BELOW),
-    Table("act", "the act of {sp}", "acts", instead=_FAULT, within=_BELOW),
-    Table("announced", "a key announced by {sp} for {day}", "announced keys"),
-    Table(
+    TableComparison("checkpoint", "the checkpoint of {sp}", "checkpoints", within=_BELOW),
+    TableComparison("act", "the act of {sp}", "acts", instead=_FAULT, within=_BELOW),
+    TableComparison("announced", "a key announced by {sp} for {day}", "announced keys"),
+    TableComparison(
         "setting",
         "the store's {name}",
         "numbers",
@@ -79,29 +79,31 @@ PUBLIC = (
 # Tables that depend on a node's keys, compared only with its own keys. Ended waits and queued attestations do
 # not follow from the ledger.
 LEARNED = (
-    Table("chain", "the chain of secrets of {broker} and {investor}", "chains of secrets"),
-    Table("day_key", "a day secret", "day secrets", within=_BELOW),
-    Table("document", "a document", "documents", within=_BELOW),
-    Table("standing_change", "a change of standing details", "changes of standing details", within=_BELOW),
-    Table("standing_detail", "a standing detail of {institution}", "standing details"),
-    Table("own_key", "a secret of {institution}", "secrets of institutions", within=_BELOW),
-    Table("deed", "what was done for {institution}", "deeds", within=_BELOW),
-    Table(
+    TableComparison("chain", "the chain of secrets of {broker} and {investor}", "chains of secrets"),
+    TableComparison("day_key", "a day secret", "day secrets", within=_BELOW),
+    TableComparison("document", "a document", "documents", within=_BELOW),
+    TableComparison(
+        "standing_change", "a change of standing details", "changes of standing details", within=_BELOW
+    ),
+    TableComparison("standing_detail", "a standing detail of {institution}", "standing details"),
+    TableComparison("own_key", "a secret of {institution}", "secrets of institutions", within=_BELOW),
+    TableComparison("deed", "what was done for {institution}", "deeds", within=_BELOW),
+    TableComparison(
         "custodian_answer",
         "what the custodian of {institution} answered",
         "answers of custodians",
         within=_BELOW,
     ),
-    Table("instructing", "that {institution} instructs custodians", "institutions that instruct"),
-    Table("spoke", "the SP that {institution} spoke through last", "institutions that spoke"),
+    TableComparison("instructing", "that {institution} instructs custodians", "institutions that instruct"),
+    TableComparison("spoke", "the SP that {institution} spoke through last", "institutions that spoke"),
 )
 
 # Tables of decrypted submissions and their matching outcomes.
 READ = (
-    Table("said", "the submission", "submissions", instead=_FAULT, within=_BELOW),
-    Table("word", "a word about trade {trade}", "words about trades", within=_BELOW),
-    Table("reference", "a reference in the submission", "references", within=_BELOW),
-    Table(
+    TableComparison("said", "the submission", "submissions", instead=_FAULT, within=_BELOW),
+    TableComparison("word", "a word about trade {trade}", "words about trades", within=_BELOW),
+    TableComparison("reference", "a reference in the submission", "references", within=_BELOW),
+    TableComparison(
         "decided",
         "the decision",
         "decisions",
@@ -110,15 +112,19 @@ READ = (
         instead=_FINALITY,
         within=_BELOW,
     ),
-    Table("outcome", "the {kind} {id}", "outcomes", within=_BELOW),
-    Table("attested", "what {sp} attested", "attestations"),
-    Table("state", "the record {key}", "records of the contract"),
+    TableComparison("outcome", "the {kind} {id}", "outcomes", within=_BELOW),
+    TableComparison("attested", "what {sp} attested", "attestations"),
+    TableComparison("state", "the record {key}", "records of the contract"),
 )
 
 
-def differences(
-    stored: sqlite3.Connection, own: sqlite3.Connection, table: Table, size: int | None, equal: Counter[str]
-) -> Iterator[Pair]:
+def diff_table(
+    stored: sqlite3.Connection,
+    own: sqlite3.Connection,
+    table: TableComparison,
+    size: int | None,
+    equal: Counter[str],
+) -> Iterator[RowPair]:
     """Yield a table's rows that differ between two stores, counting the others in `equal`."""
     if size is not None and table.within is None:
         return
@@ -133,7 +139,7 @@ def differences(
             if one == other:
                 equal[table.many] += 1
             else:
-                yield Pair(_named(names, one), _named(names, other))
+                yield RowPair(_named(names, one), _named(names, other))
 
 
 def _merged(
@@ -154,7 +160,9 @@ def _merged(
             other = right.fetchone()
 
 
-def _columns(connection: sqlite3.Connection, table: Table, *, has_limit: bool) -> tuple[list[str], list[str]]:
+def _columns(
+    connection: sqlite3.Connection, table: TableComparison, *, has_limit: bool
+) -> tuple[list[str], list[str]]:
     """The columns that are compared, and those of the key in its order."""
     left_out = table.leave_out | table.later if has_limit else table.leave_out
     rows = connection.execute(f"PRAGMA table_info({table.name})").fetchall()

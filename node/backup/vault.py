@@ -23,11 +23,11 @@ from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 from pydantic import ValidationError
 
 from adapters.errors import YakujoError
-from adapters.unreadable import unreadable
-from node.base.boxes import KEY_BYTES, BoxError, Boxes
-from node.base.printed import PrintedModel
+from adapters.file_errors import describe_read_error
+from node.base.box_cipher import KEY_BYTES, BoxCipher, BoxError
+from node.base.output_model import OutputModel
 from node.base.private_file import make_private_folder, write_private
-from node.sealing.sealing import HPKE
+from node.sealing.cipher import HPKE
 
 VAULT_FILE, PIECES, BACKUPS = "vault.json", "pieces", "backups"
 KEYS_KEPT = "backup-keys"  # in the data folder: with them the node adds to its vaults
@@ -38,37 +38,37 @@ class VaultError(YakujoError):
     """A backup vault cannot be used, or is damaged."""
 
 
-class VaultCard(PrintedModel):
+class VaultHeader(OutputModel):
     """The content of vault.json: the vault's id, and its key encrypted for the reader, in base64."""
 
     id: str
     key: str
 
 
-def begin(folder: Path, reader: MLKEM768X25519PublicKey) -> tuple[VaultCard, bytes]:
+def create_vault(folder: Path, reader: MLKEM768X25519PublicKey) -> tuple[VaultHeader, bytes]:
     """Create a vault that `reader` can restore from; return its header and key. Raises VaultError."""
     if (folder / VAULT_FILE).exists():
         raise VaultError(f"{folder} is a vault already")
     key, name = secrets.token_bytes(KEY_BYTES), secrets.token_hex(8)
     sealed = HPKE.encrypt(key, reader, _INFO + name.encode())
-    card = VaultCard(id=name, key=base64.b64encode(sealed).decode())
+    card = VaultHeader(id=name, key=base64.b64encode(sealed).decode())
     for part in (PIECES, BACKUPS):
         make_private_folder(folder / part)
     write_private(folder / VAULT_FILE, card.model_dump_json().encode())
     return card, key
 
 
-def card_of(folder: Path) -> VaultCard | None:
+def read_vault_header(folder: Path) -> VaultHeader | None:
     """Read a vault's header; None if the folder is not a vault. Raises VaultError."""
     try:
-        return VaultCard.model_validate_json((folder / VAULT_FILE).read_bytes())
+        return VaultHeader.model_validate_json((folder / VAULT_FILE).read_bytes())
     except FileNotFoundError:
         return None
     except (OSError, ValidationError) as error:
         raise VaultError(f"{folder / VAULT_FILE} cannot be read: take it from another copy") from error
 
 
-def key_for(card: VaultCard, reader: MLKEM768X25519PrivateKey) -> bytes:
+def decrypt_vault_key(card: VaultHeader, reader: MLKEM768X25519PrivateKey) -> bytes:
     """Decrypt a vault's key with the reader's private key. Raises VaultError for another reader."""
     try:
         return HPKE.decrypt(base64.b64decode(card.key), reader, _INFO + card.id.encode())
@@ -81,11 +81,11 @@ class Vault:
 
     def __init__(self, folder: Path, key: bytes) -> None:
         self._folder, self._key = folder, key
-        self._names, self._boxes = _derived(key, b"names"), Boxes(_derived(key, b"pieces"))
+        self._names, self._boxes = _derived(key, b"names"), BoxCipher(_derived(key, b"pieces"))
 
-    def keep_key(self, data_folder: Path) -> None:
+    def save_key(self, data_folder: Path) -> None:
         """Save the vault's key in a node's data folder, so that the node can add backups."""
-        card = card_of(self._folder)
+        card = read_vault_header(self._folder)
         assert card is not None, "a vault has a card"
         kept = data_folder / KEYS_KEPT
         make_private_folder(kept)
@@ -109,19 +109,19 @@ class Vault:
             raise VaultError(f"{self._piece(name)} holds another piece: take it from another copy")
         return piece
 
-    def keep_list(self, backup: str, content: bytes) -> None:
+    def put_manifest(self, backup: str, content: bytes) -> None:
         """Store a backup's manifest. The backup exists only from then on."""
         write_private(self._folder / BACKUPS / backup, self._boxes.closed(content, backup))
 
-    def list_of(self, backup: str) -> bytes:
+    def get_manifest(self, backup: str) -> bytes:
         """Read and decrypt a backup's manifest. Raises VaultError."""
         return self._decrypted(self._folder / BACKUPS / backup, backup)
 
-    def backups(self) -> list[str]:
+    def list_backups(self) -> list[str]:
         """List the names of all backups, oldest first."""
         return sorted(path.name for path in (self._folder / BACKUPS).glob("[0-9]*"))
 
-    def forget(self, backups: Iterable[str], used: Iterable[str]) -> int:
+    def prune(self, backups: Iterable[str], used: Iterable[str]) -> int:
         """Delete these backups and all chunks not in `used`; return how many chunks were deleted."""
         for backup in backups:
             (self._folder / BACKUPS / backup).unlink(missing_ok=True)
@@ -145,7 +145,7 @@ class Vault:
         try:
             return self._boxes.opened(path.read_bytes(), name)
         except OSError as error:
-            raise VaultError(unreadable(path, error)) from error
+            raise VaultError(describe_read_error(path, error)) from error
         except BoxError as error:
             raise VaultError(f"{path} has been changed or damaged: take it from another copy") from error
 

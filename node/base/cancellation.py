@@ -18,7 +18,7 @@ async def wait_for(awaited: Awaitable[Found], timeout: float | None) -> Found:  
         return await awaited
 
 
-def heed_cancellation() -> None:
+def patch_wait_for() -> None:
     """Replace asyncio.wait_for in this process with the cancellation-safe one, before Python 3.12."""
     if sys.version_info < (3, 12):
         asyncio.wait_for = wait_for  # type: ignore[assignment] # declared for each kind of awaitable

@@ -51,13 +51,13 @@ def decode_byte_strings(raw: bytes) -> list[bytes]:
     items = _item(raw)
     if type(items) is not list or not all(type(item) is bytes for item in items):
         raise CborInvalidError("not an array of byte strings")
-    shortest = sum(len(head(BYTES, len(item))) + len(item) for item in items)
-    if len(raw) != len(head(ARRAY, len(items))) + shortest:
+    shortest = sum(len(encode_head(BYTES, len(item))) + len(item) for item in items)
+    if len(raw) != len(encode_head(ARRAY, len(items))) + shortest:
         raise CborInvalidError("not in deterministic encoding: a shorter form says the same")
     return items
 
 
-def head(major: int, count: int) -> bytes:
+def encode_head(major: int, count: int) -> bytes:
     """Encode the shortest CBOR head for `count` bytes or items (RFC 8949, 3). major: BYTES or ARRAY."""
     if count < _INLINE:
         return bytes([major | count])
@@ -65,7 +65,7 @@ def head(major: int, count: int) -> bytes:
     return bytes([major | _INLINE - 1 + size.bit_length()]) + count.to_bytes(size, "big")
 
 
-def without_head(raw: bytes) -> tuple[int, bytes]:
+def split_head(raw: bytes) -> tuple[int, bytes]:
     """Parse the first CBOR head in `raw`; return its byte or item count and the remaining bytes."""
     count = raw[0] & 0x1F
     size = 1 << count - _INLINE if count >= _INLINE else 0

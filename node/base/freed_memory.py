@@ -8,14 +8,14 @@ import ctypes
 from collections.abc import Callable
 
 
-def _found() -> Callable[[int], int]:
+def _find_malloc_trim() -> Callable[[int], int]:
     """Return glibc's malloc_trim, or a no-op with other C libraries."""
     return getattr(ctypes.CDLL(None), "malloc_trim", lambda _: 0)
 
 
-_malloc_trim = _found()
+_malloc_trim = _find_malloc_trim()
 
 
-def give_back_freed_memory() -> None:
+def release_freed_memory() -> None:
     """Return freed heap memory to the operating system. Takes a few milliseconds."""
     _malloc_trim(0)

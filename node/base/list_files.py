@@ -8,23 +8,23 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from adapters.errors import YakujoError
-from adapters.formats.delimited.format import Delimited
+from adapters.file_errors import describe_read_error
+from adapters.formats.delimited.format import DelimitedFormat
 from adapters.formats.delimited.layout import DelimitedLayout
-from adapters.toml_text import toml_of
-from adapters.unreadable import unreadable
+from adapters.toml_text import parse_toml
 from canonical.problems import Problem
 
-ENDINGS: Final = (".csv", ".tsv", ".txt", ".xls", ".xlsx", ".xlsm")
+LIST_SUFFIXES: Final = (".csv", ".tsv", ".txt", ".xls", ".xlsx", ".xlsm")
 """File name suffixes of CSV files and workbooks."""
 FAULTS_MAX: Final = 50
 
 
-def is_list(path: Path) -> bool:
+def is_list_file(path: Path) -> bool:
     """Return whether a file has a CSV or workbook suffix and does not contain TOML."""
-    if path.suffix.lower() not in ENDINGS:
+    if path.suffix.lower() not in LIST_SUFFIXES:
         return False
     try:
-        return not toml_of(path.read_bytes())
+        return not parse_toml(path.read_bytes())
     except (OSError, ValueError):
         return True
 
@@ -36,16 +36,16 @@ class ListRow(NamedTuple):
     cells: dict[str, str]
 
 
-def rows_in(
+def read_list_rows(
     path: Path, columns: Sequence[str], needed: Sequence[str], refused: type[YakujoError]
 ) -> list[ListRow]:
     """Read a CSV file or workbook. needed: required columns. Raises `refused` listing the errors."""
     try:
         raw = path.read_bytes()
     except OSError as error:
-        raise refused(unreadable(path, error)) from error
+        raise refused(describe_read_error(path, error)) from error
     layout = DelimitedLayout(name="list", columns=tuple(columns), required=tuple(needed))
-    found = Delimited(layout).decode(raw)
+    found = DelimitedFormat(layout).decode(raw)
     if problems := [problem for one in found for problem in one.problems]:
         told = [f"{path}: {_place(one)}{one.text}" for one in problems[:FAULTS_MAX]]
         if any(one.line is not None and one.field not in columns for one in problems):

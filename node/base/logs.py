@@ -16,7 +16,7 @@ from typing import Any, TextIO, cast
 
 import structlog
 
-from adapters.crash_report import tell_uncaught, trace_of
+from adapters.crash_report import format_traceback, install_exception_hooks
 
 VALUE_CHARACTERS_MAX = 500
 _NO_ROOM = {errno.ENOSPC, errno.EDQUOT, errno.EFBIG}
@@ -24,7 +24,7 @@ _NO_ROOM = {errno.ENOSPC, errno.EDQUOT, errno.EFBIG}
 log = structlog.get_logger(__name__)
 
 
-class LogForm(StrEnum):
+class LogFormat(StrEnum):
     """The format of log lines. auto: readable text on a terminal, JSON elsewhere."""
 
     AUTO = "auto"
@@ -41,16 +41,16 @@ class LogLevel(StrEnum):
     ERROR = "error"
 
 
-def configure_logging(form: LogForm = LogForm.AUTO, level: LogLevel = LogLevel.INFO) -> None:
+def configure_logging(form: LogFormat = LogFormat.AUTO, level: LogLevel = LogLevel.INFO) -> None:
     """Send all events of this process to standard error."""
     logging.raiseExceptions = False  # else Python reports each failed log call
-    in_words = form is LogForm.CONSOLE or (form is LogForm.AUTO and sys.stderr.isatty())
+    in_words = form is LogFormat.CONSOLE or (form is LogFormat.AUTO and sys.stderr.isatty())
     processors: list[Any] = [
         structlog.contextvars.merge_contextvars,
         structlog.processors.add_log_level,
         structlog.processors.TimeStamper(fmt="iso", utc=True),
         _on_one_line,
-        structlog.processors.ExceptionRenderer(lambda exc_info: trace_of(exc_info[1])),
+        structlog.processors.ExceptionRenderer(lambda exc_info: format_traceback(exc_info[1])),
     ]
     if in_words:
         plain = structlog.dev.plain_traceback  # the other one shows the values of variables
@@ -69,13 +69,13 @@ def configure_logging(form: LogForm = LogForm.AUTO, level: LogLevel = LogLevel.I
     )
 
 
-def take_over_errors() -> None:
+def capture_library_errors() -> None:
     """Send this process's uncaught exceptions and library log records to the node's log."""
-    logging.basicConfig(handlers=[_OfLibraries()], level=logging.WARNING, force=True)
-    tell_uncaught(lambda error: log.critical("an error that nobody caught", exc_info=error))
+    logging.basicConfig(handlers=[_LibraryHandler()], level=logging.WARNING, force=True)
+    install_exception_hooks(lambda error: log.critical("an error that nobody caught", exc_info=error))
 
 
-class _OfLibraries(logging.Handler):
+class _LibraryHandler(logging.Handler):
     """Forwards libraries' log records without their arguments, which may contain client messages."""
 
     def emit(self, record: logging.LogRecord) -> None:

@@ -4,10 +4,10 @@ import asyncio
 from collections.abc import Callable, Coroutine, Iterable
 from typing import Any
 
-Named = tuple[str, Coroutine[Any, Any, None]]
+NamedTask = tuple[str, Coroutine[Any, Any, None]]
 
 
-async def run_together(tasks: Iterable[Named], *begun: Callable[[], object]) -> None:
+async def run_together(tasks: Iterable[NamedTask], *begun: Callable[[], object]) -> None:
     """Run named tasks until one fails or all are cancelled. begun: called once all are created."""
     async with asyncio.TaskGroup() as group:
         for name, task in tasks:
@@ -16,6 +16,6 @@ async def run_together(tasks: Iterable[Named], *begun: Callable[[], object]) -> 
             tell()
 
 
-def first_of(error: BaseException) -> BaseException:
+def first_exception(error: BaseException) -> BaseException:
     """Return the first leaf of an exception group, or the exception itself if it is not a group."""
-    return first_of(error.exceptions[0]) if isinstance(error, BaseExceptionGroup) else error
+    return first_exception(error.exceptions[0]) if isinstance(error, BaseExceptionGroup) else error

@@ -10,11 +10,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from adapters.durable_files import make_folder, put_in_place
+from adapters.durable_files import make_folder, replace_durably
 
 
 @contextmanager
-def named(path: Path) -> Iterator[None]:
+def name_file_in_errors(path: Path) -> Iterator[None]:
     """Add `path` to any OSError raised in the block: Python omits it when the disk is full."""
     try:
         yield
@@ -26,13 +26,13 @@ def named(path: Path) -> Iterator[None]:
 def write_private(path: Path, content: bytes) -> None:
     """Replace `path` atomically with a file of mode 0600, synced to disk on return."""
     part = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
-    with named(path):
+    with name_file_in_errors(path):
         descriptor = os.open(part, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
         try:
             with os.fdopen(descriptor, "wb") as file:
                 file.write(content)
-            leave_to_owner(part)
-            put_in_place(part, path)
+            chown_to_folder_owner(part)
+            replace_durably(part, path)
         except BaseException:
             part.unlink(missing_ok=True)
             raise
@@ -42,10 +42,10 @@ def make_private_folder(folder: Path) -> None:
     """Make a folder where it is missing, mode 0700."""
     if not folder.exists():
         make_folder(folder)
-        leave_to_owner(folder)
+        chown_to_folder_owner(folder)
 
 
-def leave_to_owner(path: Path) -> None:
+def chown_to_folder_owner(path: Path) -> None:
     """When running as root, give `path` to the owner of its parent folder."""
     if os.geteuid() == 0:
         owner = path.parent.stat()
@@ -53,7 +53,7 @@ def leave_to_owner(path: Path) -> None:
             os.chown(path, owner.st_uid, owner.st_gid)
 
 
-def secret_in(path: Path) -> str:
+def load_or_create_secret(path: Path) -> str:
     """Return the password in `path`, first creating it from 32 random bytes if the file is missing."""
     if not path.exists():
         write_private(path, secrets.token_hex(32).encode())

@@ -23,12 +23,12 @@ _QUESTION, _ORDER, _ANSWER = ".question", ".order", ".answer"
 log = structlog.get_logger(__name__)
 
 
-class NoAnswerError(YakujoError):
+class NoResponseError(YakujoError):
     """The running node did not respond to a command's request in time."""
 
 
-def ask(folder: Path, question: bytes, seconds: float = PATIENCE_SECONDS_MAX) -> bytes:
-    """Send a request to the running node and wait for its response. Raises NoAnswerError."""
+def send_request(folder: Path, question: bytes, seconds: float = PATIENCE_SECONDS_MAX) -> bytes:
+    """Send a request to the running node and wait for its response. Raises NoResponseError."""
     asked = _put(folder, question, _QUESTION)
     answer, end = asked.with_suffix(_ANSWER), time.monotonic() + seconds
     while time.monotonic() < end:
@@ -40,10 +40,10 @@ def ask(folder: Path, question: bytes, seconds: float = PATIENCE_SECONDS_MAX) ->
     is_begun = not asked.exists()
     asked.unlink(missing_ok=True)
     done = "it may still be doing it: see `yakujo status`" if is_begun else "nothing was done: see its log"
-    raise NoAnswerError(f"the node has not answered within {seconds:.0f} seconds; {done}")
+    raise NoResponseError(f"the node has not answered within {seconds:.0f} seconds; {done}")
 
 
-def tell(folder: Path, order: bytes) -> None:
+def queue_request(folder: Path, order: bytes) -> None:
     """Leave a request for the node to handle as soon as it runs, without waiting for a response."""
     _put(folder, order, _ORDER)
 
@@ -56,7 +56,7 @@ def _put(folder: Path, content: bytes, kind: str) -> Path:
     return path
 
 
-async def answer_all(folder: Path, answer: Callable[[bytes], Awaitable[bytes]]) -> None:
+async def serve_requests(folder: Path, answer: Callable[[bytes], Awaitable[bytes]]) -> None:
     """Handle commands' requests until cancelled. Requests that are stale at startup are discarded."""
     place = folder / _FOLDER
     place.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -66,12 +66,12 @@ async def answer_all(folder: Path, answer: Callable[[bytes], Awaitable[bytes]]) 
     async with asyncio.TaskGroup() as group:
         while True:
             for path in sorted(place.iterdir()):
-                if path.suffix in {_QUESTION, _ORDER} and (asked := _taken(path)) is not None:
+                if path.suffix in {_QUESTION, _ORDER} and (asked := _take_request(path)) is not None:
                     group.create_task(_answer(path, answer(asked)), name="request")
             await asyncio.sleep(LOOK_SECONDS)
 
 
-def _taken(path: Path) -> bytes | None:
+def _take_request(path: Path) -> bytes | None:
     """Read and delete a request file; None if it is unreadable, which must not stop the node."""
     try:
         return path.read_bytes()

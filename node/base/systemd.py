@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 
 import structlog
 
-START_ASKED_SECONDS = 60
+START_EXTENSION_SECONDS = 60
 """The extension of the startup timeout, renewed after each third of it."""
 
 log = structlog.get_logger(__name__)
@@ -27,11 +27,11 @@ def notify(state: str) -> None:
             log.warning("systemd could not be notified", state=state, reason=error.strerror)
 
 
-async def ask_for_time() -> None:
+async def extend_start_timeout() -> None:
     """Keep extending systemd's startup timeout until cancelled, so that a slow start is not killed."""
     while True:
-        notify(f"EXTEND_TIMEOUT_USEC={START_ASKED_SECONDS * 1_000_000}")
-        await asyncio.sleep(START_ASKED_SECONDS / 3)
+        notify(f"EXTEND_TIMEOUT_USEC={START_EXTENSION_SECONDS * 1_000_000}")
+        await asyncio.sleep(START_EXTENSION_SECONDS / 3)
 
 
 async def feed_watchdog(progress: Callable[[], Awaitable[object]]) -> None:

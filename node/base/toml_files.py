@@ -11,9 +11,9 @@ from pydantic import BaseModel, ValidationError
 from pydantic.fields import FieldInfo
 
 from adapters.errors import YakujoError
+from adapters.file_errors import describe_read_error
 from adapters.one_of import OneOf
-from adapters.toml_text import toml_of
-from adapters.unreadable import unreadable
+from adapters.toml_text import parse_toml
 from canonical.base import Canonical
 
 AnyModel: TypeAlias = type[BaseModel | Canonical]
@@ -22,19 +22,21 @@ WHOLE = "the document"  # the location of an error in the whole file
 Made = TypeVar("Made", bound=Canonical)
 
 
-def tables_in(path: Path, refused: type[YakujoError], bytes_max: int | None = None) -> dict[str, Any]:
+def read_toml(path: Path, refused: type[YakujoError], bytes_max: int | None = None) -> dict[str, Any]:
     """Parse a TOML file, with floats as Decimal. Raises `refused` if unreadable, invalid or too large."""
     try:
         if bytes_max is not None and path.stat().st_size > bytes_max:
             raise refused(f"{path} has more than {bytes_max} bytes: it is another file than was asked for")
-        return toml_of(path.read_bytes(), Decimal)
+        return parse_toml(path.read_bytes(), Decimal)
     except OSError as error:
-        raise refused(unreadable(path, error)) from error
+        raise refused(describe_read_error(path, error)) from error
     except ValueError as error:
         raise refused(f"{path} is not TOML: {error}") from error
 
 
-def made_of(model: type[Made], given: Mapping[str, Any], refused: type[YakujoError], place: str = "") -> Made:
+def validate_model(
+    model: type[Made], given: Mapping[str, Any], refused: type[YakujoError], place: str = ""
+) -> Made:
     """Build a `model` from the fields in `given`. place: a prefix for errors, such as "FILE: ".
 
     Raises `refused` with one line for each error.
@@ -42,11 +44,11 @@ def made_of(model: type[Made], given: Mapping[str, Any], refused: type[YakujoErr
     try:
         return model.model_validate(given)
     except ValidationError as error:
-        faults = (f"{place}{field}: {text}" for field, text in faults_of(error, model))
+        faults = (f"{place}{field}: {text}" for field, text in explain_errors(error, model))
         raise refused("\n".join(faults)) from error
 
 
-def faults_of(error: ValidationError, model: AnyModel) -> Iterator[tuple[str, str]]:
+def explain_errors(error: ValidationError, model: AnyModel) -> Iterator[tuple[str, str]]:
     """Yield each pydantic validation error as a location and a sentence. List indexes count from 1.
 
     A misspelt key counts as one error, not as both an unknown and a missing key.
@@ -58,13 +60,13 @@ def faults_of(error: ValidationError, model: AnyModel) -> Iterator[tuple[str, st
         if fault["type"] in _UNKNOWN:
             *holder, name = fault["loc"]
             lacking = [str(place[-1]) for place in missing if [*place[:-1]] == holder]
-            meant.update((*holder, other) for other in alike(str(name), lacking))
+            meant.update((*holder, other) for other in find_close_match(str(name), lacking))
     for fault in faults:
         if fault["type"] in _NO_KIND:
             yield from _faults_of_no_kind(fault, model)
         elif tuple(fault["loc"]) not in meant and not _follows(fault, faults):
             written, _ = _followed(model, fault["loc"])
-            yield place_of(written), _sentence(fault, model)
+            yield format_location(written), _sentence(fault, model)
             if fault["type"] in _UNKNOWN and isinstance(fault["input"], dict):
                 yield from _faults_below_misspelt(fault, model)
 
@@ -74,7 +76,7 @@ def _faults_below_misspelt(fault: Any, model: AnyModel) -> Iterator[tuple[str, s
     *above, name = fault["loc"]
     holder, holders = _followed(model, tuple(above))
     fields = {known: field for one in holders.values() for known, field in one.model_fields.items()}
-    for meant in alike(str(name), sorted(fields)):
+    for meant in find_close_match(str(name), sorted(fields)):
         models = _models_in(fields[meant]) if get_origin(fields[meant].annotation) is not tuple else {}
         kind = "" if "" in models else str(fault["input"].get(_KIND))  # "": it has no kinds
         if (one := models.get(kind)) is not None:
@@ -98,24 +100,24 @@ def _faults_of_no_kind(fault: Any, model: AnyModel) -> Iterator[tuple[str, str]]
     known = sorted({name for one in models.values() for name in one.model_fields})
     given = dict(fault["input"])
     strange = [name for name in given if name not in known]
-    meant = [name for name in strange if str(given[name]) in models] or alike(_KIND, strange)
+    meant = [name for name in strange if str(given[name]) in models] or find_close_match(_KIND, strange)
     here = "" if _KIND in given else next(iter(meant), "")
     if here:
-        yield place_of((*written, here)), f"there is no {here} here: do you mean {_KIND}?"
+        yield format_location((*written, here)), f"there is no {here} here: do you mean {_KIND}?"
         given[_KIND] = given.pop(here)
     elif _KIND not in given:
-        yield place_of(written), _MISSING[fault["type"]]
+        yield format_location(written), _MISSING[fault["type"]]
     kind = str(given.pop(_KIND, ""))
-    likely = [kind] if kind in models else alike(kind, [*models])
+    likely = [kind] if kind in models else find_close_match(kind, [*models])
     if kind and kind not in models:
         hint = f"do you mean {likely[0]}?" if likely else f"write one of {', '.join(models)}"
-        yield place_of(written), f'there is no kind "{kind}": {hint}'
+        yield format_location(written), f'there is no kind "{kind}": {hint}'
     if likely:
         yield from _faults_within(written, models[likely[0]], {**given, _KIND: likely[0]})
         return
     for name in strange:
         if name in given:
-            yield place_of((*written, name)), _unknown(model, (*fault["loc"], name))
+            yield format_location((*written, name)), _unknown(model, (*fault["loc"], name))
 
 
 def _faults_within(
@@ -124,11 +126,11 @@ def _faults_within(
     try:
         model.model_validate(given)
     except ValidationError as error:
-        for within, text in faults_of(error, model):
-            yield place_of(place if within == WHOLE else (*place, within)), text
+        for within, text in explain_errors(error, model):
+            yield format_location(place if within == WHOLE else (*place, within)), text
 
 
-def is_another(given: Mapping[str, Any], model: AnyModel) -> bool:
+def is_wrong_file_type(given: Mapping[str, Any], model: AnyModel) -> bool:
     """Return whether TOML data is another kind of file: it lacks required keys and has unknown ones.
 
     A single unknown key does not count, as it may be a misspelling.
@@ -150,14 +152,14 @@ _NO_NUMBER = dict.fromkeys(
 )
 
 
-def alike(name: str, known: Sequence[str]) -> list[str]:
+def find_close_match(name: str, known: Sequence[str]) -> list[str]:
     """Return a list with the name in `known` that `name` probably misspells; empty if there is none."""
     plain = name.replace("_", "").replace("-", "").lower()
     same = [other for other in known if other.replace("_", "") == plain]
     return same[:1] or get_close_matches(name, known, n=1)
 
 
-def place_of(steps: tuple[int | str, ...]) -> str:
+def format_location(steps: tuple[int | str, ...]) -> str:
     """Format a pydantic error location with indexes from 1: rules.commission.tariffs[1].bands[2].rate."""
     named = (step for step in steps if step != "[key]")  # pydantic's word for a name in a table
     text = "".join(f"[{step + 1}]" if isinstance(step, int) else f".{step}" for step in named)
@@ -196,7 +198,7 @@ def _sentence(fault: Any, model: AnyModel) -> str:
 def _no_choice(given: object, choices: str) -> str:
     """choices: as pydantic lists them, 'a', 'b' or 'c', or with commas alone."""
     known = re.findall(r"'([^']*)'", choices) or choices.split(", ")
-    close = alike(given, known) if isinstance(given, str) else []
+    close = find_close_match(given, known) if isinstance(given, str) else []
     return f"{_shown(given)} is none of {choices}{f': do you mean {close[0]}?' if close else ''}"
 
 
@@ -208,7 +210,7 @@ def _no_text(given: object) -> str:
 
 def _unknown(model: AnyModel, place: tuple[int | str, ...]) -> str:
     name, known = str(place[-1]), _names_at(model, place[:-1])
-    close = [] if name in model.model_fields else alike(name, known)  # users add lines at the end
+    close = [] if name in model.model_fields else find_close_match(name, known)  # users add lines at the end
     hint = _elsewhere(model, name, place[0]) or f"known are {', '.join(known)}"
     return f"there is no {name} here: {f'do you mean {close[0]}?' if close else hint}"
 

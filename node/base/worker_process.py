@@ -1,7 +1,7 @@
 """Child processes that do part of the node's work and exit with the node.
 
-The node uses WorkerProcess, and the child's `main` calls `work`. They exchange one request and one response
-at a time over the child's standard input and output.
+The node uses WorkerProcess, and the child's `main` calls `run_worker`. They exchange one request and one
+response at a time over the child's standard input and output.
 """
 
 import asyncio
@@ -17,7 +17,7 @@ from typing import Any, BinaryIO, Final, Protocol
 import structlog
 
 from node.base.garbage_collection import WITHOUT_TASKS, rare_collections
-from node.base.logs import configure_logging, take_over_errors
+from node.base.logs import capture_library_errors, configure_logging
 
 AGAIN_SECONDS_MIN, AGAIN_SECONDS_MAX = 0.1, 10.0
 STOP_SECONDS_MAX = 3.0
@@ -34,7 +34,7 @@ class Worker(Protocol):
     """The interface of a child process that answers the node's requests, as WorkerProcess implements it."""
 
     @property
-    def begun(self) -> int:
+    def start_count(self) -> int:
         """The number of times the process has been started."""
         ...
 
@@ -50,14 +50,14 @@ class Worker(Protocol):
 class WorkerProcess:
     """A child process of the node that is restarted whenever it exits. For use in the event loop only.
 
-    begun: how often it has been started. A restarted process remembers nothing of earlier requests.
+    start_count: how often it has been started. A restarted process remembers nothing of earlier requests.
     """
 
     def __init__(self, module: str, setup: object) -> None:
         self._module = module
         self._setup = setup
         self._process: asyncio.subprocess.Process | None = None
-        self.begun = 0
+        self.start_count = 0
 
     async def run(self) -> None:
         """Keep the process running until cancelled, restarting it with a growing delay."""
@@ -93,21 +93,21 @@ class WorkerProcess:
             return None
 
     async def _live(self) -> int | None:
-        process = await started(self._module, _BUFFER_BYTES)
+        process = await start_process(self._module, _BUFFER_BYTES)
         assert process.stdin is not None
         try:
             with suppress(ConnectionError):
                 process.stdin.write(_framed(self._setup))
                 await process.stdin.drain()
-                self.begun += 1
+                self.start_count += 1
                 self._process = process
             return await process.wait()
         finally:
             self._process = None
-            await ended(process)
+            await stop_process(process)
 
 
-async def started(module: str, buffer_bytes: int = _LINE_BYTES_MAX) -> asyncio.subprocess.Process:
+async def start_process(module: str, buffer_bytes: int = _LINE_BYTES_MAX) -> asyncio.subprocess.Process:
     """Run a module as a child process in its own session, so that Ctrl-C reaches only the node.
 
     buffer_bytes: how much of its output is buffered, which is also the longest line.
@@ -126,7 +126,7 @@ async def started(module: str, buffer_bytes: int = _LINE_BYTES_MAX) -> asyncio.s
     )
 
 
-async def ended(process: asyncio.subprocess.Process) -> None:
+async def stop_process(process: asyncio.subprocess.Process) -> None:
     """Stop a child process by closing its standard input, and kill it if it does not exit in time."""
     assert process.stdin is not None
     process.stdin.close()
@@ -140,18 +140,18 @@ async def ended(process: asyncio.subprocess.Process) -> None:
         await process.wait()
 
 
-def work(make: Callable[[Any], Callable[[Any], object]]) -> None:
+def run_worker(make: Callable[[Any], Callable[[Any], object]]) -> None:
     """Answer the node's requests in a child process until EOF. make: builds the handler from the setup."""
     configure_logging()
-    take_over_errors()
+    capture_library_errors()
     answers = os.fdopen(os.dup(sys.stdout.fileno()), "wb", buffering=0)
     for pipe in (sys.stdin, answers):
         _widen(pipe.fileno())
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keep stray output out of the responses
     with rare_collections(WITHOUT_TASKS), suppress(EOFError, BrokenPipeError):
-        answer = make(_heard(sys.stdin.buffer))
+        answer = make(_read_frame(sys.stdin.buffer))
         while True:
-            left = memoryview(_framed(answer(_heard(sys.stdin.buffer))))
+            left = memoryview(_framed(answer(_read_frame(sys.stdin.buffer))))
             while left:
                 left = left[answers.write(left) :]
 
@@ -168,7 +168,7 @@ def _framed(said: object) -> bytes:
     return len(raw).to_bytes(_SIZE_BYTES, "big") + raw
 
 
-def _heard(source: BinaryIO) -> Any:
+def _read_frame(source: BinaryIO) -> Any:
     """Read the next message. Raises EOFError at the end, also if the node was killed mid-message."""
     size = int.from_bytes(source.read(_SIZE_BYTES), "big")
     said = source.read(size)

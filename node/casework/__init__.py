@@ -1,7 +1,7 @@
 """Trade notes and user actions: ledger entries that take no part in matching.
 
-word     notes, assignments and reminders, which both parties to a trade read
-deed     actions of an institution's users, which only its own providers can read
-case     a trade's assignee and open reminder, derived from its notes
-taking   stores both kinds from the ledger
+trade_note    notes, assignments and reminders, which both parties to a trade read
+user_action   actions of an institution's users, which only its own providers can read
+case          a trade's assignee and open reminder, derived from its notes
+recorder      stores both kinds from the ledger
 """

@@ -3,34 +3,34 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from node.casework.word import KnownWord, Saying, Word
+from node.casework.trade_note import Saying, StoredTradeNote, TradeNoteRecord
 
 
 @dataclass(frozen=True, slots=True)
-class Case:
+class TradeCase:
     """A trade's valid notes (`said`), current assignment (`hand`) and unanswered reminder.
 
     turn: the id of the last note that changed the assignment.
     """
 
-    said: tuple[Word, ...] = ()
-    hand: Word | None = None
+    said: tuple[TradeNoteRecord, ...] = ()
+    hand: TradeNoteRecord | None = None
     turn: str = ""
-    reminder: Word | None = None
+    reminder: TradeNoteRecord | None = None
 
     @property
     def last(self) -> str:
         """The id of the last note; empty if there is none."""
         return self.said[-1].id if self.said else ""
 
-    def asks(self, institution: str) -> bool:
+    def awaits_reply_from(self, institution: str) -> bool:
         """Return whether an institution has been sent a reminder and has not replied."""
         return self.reminder is not None and self.reminder.institution != institution
 
 
-def case_of(words: Iterable[KnownWord]) -> Case:
+def build_case(words: Iterable[StoredTradeNote]) -> TradeCase:
     """Derive a trade's case from its notes. Of two simultaneous assignments, the first recorded wins."""
-    said, hand, turn, reminder = list[Word](), None, "", None
+    said, hand, turn, reminder = list[TradeNoteRecord](), None, "", None
     for word, _ in words:
         if word.saying in (Saying.TAKEN, Saying.HANDED_BACK):
             gives = word.saying is Saying.HANDED_BACK
@@ -42,4 +42,4 @@ def case_of(words: Iterable[KnownWord]) -> Case:
         elif reminder is not None and reminder.institution != word.institution:
             reminder = None
         said.append(word)
-    return Case(tuple(said), hand, turn, reminder)
+    return TradeCase(tuple(said), hand, turn, reminder)

@@ -1,13 +1,13 @@
 """Clients: their settings and mappings, parsing of their messages, read permissions and rejections.
 
-client, canonical_client    a client with its format and mappings, or one that needs none
-settings_files, exposed     clients' configuration files; clients that strangers could log on as
-links                       the transports that carry clients' bytes
-parsing                     bytes to messages
-code_lookup, defaults       resolves parties, securities and accounts; fills in and cross-checks fields
-native_fields               finds the native field behind a canonical one
-known_fields                strips fields that older releases do not know
-reading_rights              who may read which data of an institution
-trust_bank                  what a trust bank may send
-refusals                    builds rejections
+client, canonical_client          a client with its format and mappings, or one that needs none
+settings_files, exposed_clients   clients' configuration files; clients that strangers could log on as
+links                             the transports that carry clients' bytes
+parsing                           bytes to messages
+code_lookup, defaults             resolves parties, securities and accounts; fills in and cross-checks fields
+native_fields                     finds the native field behind a canonical one
+known_fields                      strips fields that older releases do not know
+permissions                       who may read which data of an institution
+trust_bank                        what a trust bank may send
+direct_replies                    builds rejections
 """

@@ -19,14 +19,14 @@ from canonical.problems import Problem, Rule
 from canonical.rules import Rules
 from canonical.rules.rounding import Mode
 from canonical.trade import Side
-from node.clients.scale import StatedAmount, scale_fault
+from node.clients.scale import StatedAmount, describe_scale_error
 
 BLOCK_NET = "@block_net"  # mappings put it beside the block, for this alone
 _NEAR = (0, 1, -1)  # units by which the rounding of the tax moves the commission
 _ROUNDED_PER_FUND = 2  # gross amount and tax, each by less than the smallest unit of its currency
 
 
-def wrong_scale(document: Tree, whole: Tree) -> Sequence[Problem]:
+def check_block_net_scale(document: Tree, whole: Tree) -> Sequence[Problem]:
     """Report a block net amount in another unit than quantity x price, which cannot be commission."""
     block, side = document.get("block", {}), document.get("terms", {}).get("side")
     if not _has_value(block) or block["price"].get("currency") != whole["currency"]:
@@ -36,7 +36,7 @@ def wrong_scale(document: Tree, whole: Tree) -> Sequence[Problem]:
     charges = _sum_of([*stated, *(fee.get("charge") for fund in funds for fee in fund.get("fees", ()))])
     added = _sum_of([fund.get("accrued") for fund in funds]) + (charges if side == Side.BUY else -charges)
     value = block["quantity"] * block["price"]["value"]
-    text = scale_fault(StatedAmount("net", whole["amount"], whole["currency"], value, added))
+    text = describe_scale_error(StatedAmount("net", whole["amount"], whole["currency"], value, added))
     return (build_problem(field=BLOCK_NET, path="block.net", rule=Rule.SUM, text=text),) if text else ()
 
 
@@ -44,7 +44,7 @@ def _sum_of(amounts: Sequence[Tree | None]) -> Decimal:
     return sum((one["amount"] for one in amounts if one and "amount" in one), Decimal(0))
 
 
-def share_out(document: Tree, whole: Tree, given: Sequence[Tree], rules: Rules) -> Sequence[Problem]:
+def apply_block_net(document: Tree, whole: Tree, given: Sequence[Tree], rules: Rules) -> Sequence[Problem]:
     """Give a single fund the block's net amount; for several, report if theirs do not add up to it.
 
     given: the funds without a net amount, as the client sent them. rules: give the tax on commission.

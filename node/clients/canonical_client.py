@@ -8,17 +8,17 @@ from typing import BinaryIO
 
 from typing_extensions import override
 
-from adapters.format import Decoded
+from adapters.format import NativeMessage
 from adapters.formats.canonical_json.format import (
     CANONICAL,
     SUBMISSION,
     TEXT,
     CanonicalJson,
-    pointed,
-    submitted,
+    add_json_pointer,
+    parse_submission,
 )
-from adapters.mapping.mapping import LEFT, Complete, Read, reference_in
-from adapters.sections import Survey
+from adapters.mapping.mapping import LEFT, Completer, MappingResult, read_reference
+from adapters.sections import FileSurvey
 from canonical.answer import Answer
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Party
@@ -31,7 +31,7 @@ from node.network.network_file import Network
 from node.setup.settings import ClientSettings
 
 
-def client_of(settings: ClientSettings, network: Network, provider_bic: str | None) -> Client:
+def build_client(settings: ClientSettings, network: Network, provider_bic: str | None) -> Client:
     """Build a client from its settings. Raises SettingsError, MappingError."""
     kind = CanonicalClient if settings.format.unmapped else Client
     return kind(settings, network, provider_bic)
@@ -45,7 +45,7 @@ class CanonicalClient(Client):
         self._json = CanonicalJson()
 
     @override
-    def is_information(self, name: str, decoded: Decoded) -> bool:
+    def is_information(self, name: str, decoded: NativeMessage) -> bool:
         """Return False: canonical messages are never for information only."""
         return False
 
@@ -55,17 +55,17 @@ class CanonicalClient(Client):
         return False
 
     @override
-    def is_fill(self, name: str, decoded: Decoded) -> bool:
+    def is_fill(self, name: str, decoded: NativeMessage) -> bool:
         """Return False: a canonical notice covers the whole block."""
         return False
 
     @override
-    def needs_store(self, name: str, decoded: Decoded) -> bool:
+    def needs_store(self, name: str, decoded: NativeMessage) -> bool:
         """Return False: a canonical submission is self-contained."""
         return False
 
     @override
-    def names_own(self, name: str, decoded: Decoded) -> bool:
+    def cites_own_message(self, name: str, decoded: NativeMessage) -> bool:
         """Return False: a canonical message names both parties."""
         return False
 
@@ -86,48 +86,48 @@ class CanonicalClient(Client):
         return False
 
     @override
-    def decode(self, raw: bytes) -> tuple[Decoded, ...]:
+    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode the JSON submission in `raw`."""
         return self._json.decode(raw)
 
     @override
-    def survey(self, file: BinaryIO) -> Survey:
+    def survey(self, file: BinaryIO) -> FileSurvey:
         """Return no sections: a canonical submission cannot be split."""
-        return Survey()
+        return FileSurvey()
 
     @override
     def read(
         self,
         name: str,
-        parts: Sequence[Decoded],
+        parts: Sequence[NativeMessage],
         given: Mapping[str, str],
-        complete: Complete = LEFT,
-        head: Decoded | None = None,
-    ) -> Read:
+        complete: Completer = LEFT,
+        head: NativeMessage | None = None,
+    ) -> MappingResult:
         """Validate a JSON submission, and return its messages and problems."""
         own = Party(lei=self.institution.lei)
-        messages, problems, document = submitted(_text(parts), self.institution.role.value, own)
+        messages, problems, document = parse_submission(_text(parts), self.institution.role.value, own)
         said = document.get("messages", [document])  # one may come without its list
         first = said[0] if isinstance(said, list) and said and isinstance(said[0], dict) else {}
-        return Read(
+        return MappingResult(
             messages=messages,
             problems=problems,
-            reference=messages[0].reference if messages else reference_in(first),
+            reference=messages[0].reference if messages else read_reference(first),
             trade_date=next(filter(None, map(_trade_date, messages)), None),
             kinds=tuple(m.kind for m in messages) or tuple(_kinds(first)),
         )
 
     @override
-    def located(
-        self, name: str, parts: Sequence[Decoded], given: Mapping[str, str], problems: Sequence[Problem]
+    def locate_problems(
+        self, name: str, parts: Sequence[NativeMessage], given: Mapping[str, str], problems: Sequence[Problem]
     ) -> tuple[Problem, ...]:
         """Return the problems, each pointing at its JSON pointer in the submission."""
         own = Party(lei=self.institution.lei)
-        _, _, document = submitted(_text(parts), self.institution.role.value, own)
-        return tuple(pointed(document, problem) for problem in problems)
+        _, _, document = parse_submission(_text(parts), self.institution.role.value, own)
+        return tuple(add_json_pointer(document, problem) for problem in problems)
 
     @override
-    def echo(self, name: str, *parts: Decoded) -> dict[str, str]:
+    def echo(self, name: str, *parts: NativeMessage) -> dict[str, str]:
         """Return no fields: canonical answers cite the message that they refer to."""
         return {}
 
@@ -149,7 +149,7 @@ class CanonicalClient(Client):
         return CANONICAL
 
     @override
-    def messages_copied(self, messages: Sequence[Message]) -> Sequence[Message]:
+    def select_for_copy(self, messages: Sequence[Message]) -> Sequence[Message]:
         """Return all messages: each is copied separately."""
         return messages
 
@@ -164,7 +164,7 @@ class CanonicalClient(Client):
         return [canonical_bytes(message)] if message.kind in self.settings.copies else []
 
     @override
-    def tells_cancellations(self, earlier: Message) -> bool:
+    def can_copy_cancellation(self, earlier: Message) -> bool:
         """Return False: a cancellation is copied like any other message."""
         return False
 
@@ -174,7 +174,7 @@ class CanonicalClient(Client):
         return [canonical_bytes(answer)] if self.settings.result else []
 
 
-def _text(parts: Sequence[Decoded]) -> str:
+def _text(parts: Sequence[NativeMessage]) -> str:
     [decoded] = parts
     text = decoded.fields[TEXT]
     assert decoded.message == SUBMISSION

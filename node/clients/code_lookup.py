@@ -13,7 +13,7 @@ from unicodedata import normalize
 
 from pydantic import ValidationError
 
-from adapters.mapping.converters import CONVERTERS, ConversionError, Options
+from adapters.mapping.converters import CONVERTERS, ConversionError, ConverterOptions
 from canonical.base import Canonical
 from canonical.calendar import Calendar
 from canonical.identifiers import AccountScheme, FundAccount, Instrument, Party
@@ -34,7 +34,7 @@ _COMMON = ("broker", "investor", "terms")  # of messages that one raw message sa
 Named = TypeVar("Named", bound=Canonical)
 
 
-class Directory:
+class MasterDataIndex:
     """Looks up parties, securities and fund accounts by any of their codes. Built once per network."""
 
     def __init__(self, network: Network) -> None:
@@ -123,11 +123,11 @@ class Directory:
         pairs = [pair for pair in self._network.rules if lei in pair]
         return tuple(broker if investor == lei else investor for broker, investor in pairs)
 
-    def rules_of(self, document: dict[str, Any]) -> Rules | None:
+    def find_rules(self, document: dict[str, Any]) -> Rules | None:
         """Return the matching rules of a document's two parties in its market; None if they are unknown."""
         leis = []
         for role in (Role.BROKER, Role.INVESTOR):
-            party = valid(Party, document.get(role.value))
+            party = try_validate(Party, document.get(role.value))
             found = [one for _, _, one in self._named(party) if one is not None] if party is not None else []
             leis.append(found[0].lei if found else "")
         rules = self._network.rules.get((leis[0], leis[1]))
@@ -135,7 +135,7 @@ class Directory:
 
     def _in_market(self, rules: Rules, terms: dict[str, Any]) -> Rules:
         """Rules in the market to which the security belongs on the trade date."""
-        instrument, day = valid(Instrument, terms.get("instrument")), terms.get("trade_date")
+        instrument, day = try_validate(Instrument, terms.get("instrument")), terms.get("trade_date")
         if instrument is None or not isinstance(day, date):
             return rules
         known = self._share(instrument.japan_code or "")
@@ -143,18 +143,18 @@ class Directory:
         market = market_for(self._network.markets, isin, day)
         return market.rules_on(day, rules, self._network.calendars) if market is not None else rules
 
-    def unknown_in(self, document: dict[str, Any]) -> tuple[Problem, ...]:
+    def find_unknown_codes(self, document: dict[str, Any]) -> tuple[Problem, ...]:
         """Return problems for the unknown codes in a message that is already rejected for other reasons."""
         problems: list[Problem] = []
-        parties = {role: valid(Party, document.get(role.value)) for role in Role}
+        parties = {role: try_validate(Party, document.get(role.value)) for role in Role}
         known = {role: self._party(p, role, problems) for role, p in parties.items() if p is not None}
-        instrument = valid(Instrument, document.get("terms", {}).get("instrument"))
+        instrument = try_validate(Instrument, document.get("terms", {}).get("instrument"))
         if instrument is not None:
             self._instrument(instrument, problems)
         investor = known[Role.INVESTOR].lei if Role.INVESTOR in known else None
         for name in ("allocations", "funds"):
             for number, part in enumerate(document.get(name, ())):
-                account = valid(FundAccount, part.get("account"))
+                account = try_validate(FundAccount, part.get("account"))
                 if account is not None:
                     self._account(account, f"{name}/{number}", investor, problems)
         return tuple(problems)
@@ -279,7 +279,7 @@ def _japan_code_of(security: Security) -> str | None:
     """
     said = normalize("NFKC", security.japan_code or "").strip()
     try:
-        code = CONVERTERS["security_code"].decode(said, Options())
+        code = CONVERTERS["security_code"].decode(said, ConverterOptions())
         return Instrument(isin=security.isin, japan_code=code).japan_code
     except (ConversionError, ValidationError):
         return None
@@ -301,7 +301,7 @@ def _plain(code: str) -> str:
     return code if code.isdecimal() and code.isascii() else normalize("NFKC", code).strip().casefold()
 
 
-def valid(model: type[Named], tree: object) -> Named | None:
+def try_validate(model: type[Named], tree: object) -> Named | None:
     """Validate `tree` as `model`; return None if it is invalid."""
     try:
         return model.model_validate(tree)

@@ -23,11 +23,11 @@ from canonical.problems import Problem, Rule
 from canonical.rules import Rules
 from canonical.rules.rounding import Mode
 from canonical.trade import Side
-from node.clients.block_net import BLOCK_NET, share_out, wrong_scale
-from node.clients.code_lookup import Directory, valid
-from node.clients.percent_as_rate import percent_as_rate
-from node.clients.several_firms import several_firms
-from node.clients.several_orders import add_orders
+from node.clients.block_net import BLOCK_NET, apply_block_net, check_block_net_scale
+from node.clients.code_lookup import MasterDataIndex, try_validate
+from node.clients.percent_as_rate import check_commission_rate
+from node.clients.several_firms import check_single_counterparty
+from node.clients.several_orders import add_order_links
 from node.network.network_file import Institution
 
 _ZERO = Decimal(0)
@@ -46,15 +46,15 @@ SIDE = "@side"  # beside the side: what a quantity's sign says
 _SPLITS = ("allocations", "funds")
 
 
-class Completion:
+class DefaultsFiller:
     """Fills in a parsed document's omitted dates, charges and amounts from master data and rules."""
 
-    def __init__(self, directory: Directory) -> None:
+    def __init__(self, directory: MasterDataIndex) -> None:
         self._directory = directory
 
     def __call__(self, document: Tree) -> Sequence[Problem]:
         """Add what is missing and follows. Gives charges that cannot be meant, at their canonical places."""
-        add_orders(document)
+        add_order_links(document)
         if document.pop(PRICE_BY, "") == PERCENT:
             _price_per_unit(document)
         if "price" not in document.get("block", {"price": None}):
@@ -68,10 +68,10 @@ class Completion:
         open_funds = [{**fund} for fund in funds if "net" not in fund] if whole else []
         self._complete(document)
         if whole and not problems:
-            problems += wrong_scale(document, whole)
+            problems += check_block_net_scale(document, whole)
         if open_funds and not problems:
-            rules = self._directory.rules_of(document) or Rules()
-            problems += share_out(document, whole, open_funds, rules)
+            rules = self._directory.find_rules(document) or Rules()
+            problems += apply_block_net(document, whole, open_funds, rules)
         return problems
 
     def _complete(self, document: Tree) -> None:
@@ -81,7 +81,7 @@ class Completion:
         incomplete = [fund for fund in document.get("funds", ()) if not _is_whole(fund)]
         if "settlement_date" in terms and not incomplete:
             return
-        rules = self._directory.rules_of(document) or Rules()
+        rules = self._directory.find_rules(document) or Rules()
         if "settlement_date" not in terms:
             self._settle(terms, rules)
         for fund in incomplete:
@@ -129,7 +129,7 @@ def _beyond_the_trade(place: str, fund: Tree) -> Iterator[Problem]:
         if how and isinstance(amount, Decimal) and isinstance(limit, Decimal) and amount >= limit > 0:
             text = _why_beyond(how, amount)
         elif how == _RATE and charge is fund.get("commission"):
-            text = percent_as_rate(fund)
+            text = check_commission_rate(fund)
         if text:
             yield Problem(field=at, path=path, rule=Rule.OUT_OF_RANGE, text=text)
 
@@ -187,16 +187,16 @@ def _calculate(fund: Tree, terms: Tree, rules: Rules) -> None:
         fund["net"] = {"amount": net, "currency": currency}
 
 
-class DoubleCheck:
+class ConsistencyChecker:
     """Fills in a parsed document's defaults, and reports values that contradict each other."""
 
-    def __init__(self, directory: Directory) -> None:
+    def __init__(self, directory: MasterDataIndex) -> None:
         self._directory = directory
-        self._complete = Completion(directory)
+        self._complete = DefaultsFiller(directory)
 
     def __call__(self, document: Tree) -> Sequence[Problem]:
         """Add what is missing and follows. Each problem's field is the canonical place of the note."""
-        problems = [*several_firms(document, self._directory), *self._sides(document)]
+        problems = [*check_single_counterparty(document, self._directory), *self._sides(document)]
         problems += [*self._accounts(document), *self._settlement(document)]
         return [*problems, *self._complete(document)]
 
@@ -222,7 +222,7 @@ class DoubleCheck:
             yield _problem(f"terms/{SIDE}", "terms.side", text)
 
     def _named(self, said: object) -> Institution | None:
-        party = valid(Party, said) if said else None
+        party = try_validate(Party, said) if said else None
         return self._directory.institution(party) if party is not None else None
 
     def _accounts(self, document: Tree) -> Iterator[Problem]:
@@ -234,7 +234,9 @@ class DoubleCheck:
                     continue
                 first, second = (
                     account and self._directory.fund(investor, account)
-                    for account in (valid(FundAccount, part.get(key)) for key in ("account", SECOND_ACCOUNT))
+                    for account in (
+                        try_validate(FundAccount, part.get(key)) for key in ("account", SECOND_ACCOUNT)
+                    )
                 )
                 if first is None and second is not None:
                     part["account"] = part[SECOND_ACCOUNT]
@@ -253,7 +255,7 @@ class DoubleCheck:
             text = "the two sides agree on this date for each trade: send the date"
             yield _problem(f"terms/{SETTLES_AFTER}", "terms.settlement_date", text)
             return
-        rules = self._directory.rules_of(document) or Rules()
+        rules = self._directory.find_rules(document) or Rules()
         calendar = calendar_named(self._directory.calendars, rules.settlement.calendar)
         days = rules.settlement.days if after == REGULAR else int(after)
         found = calendar.business_day_after(traded, days) if calendar is not None else None

@@ -5,18 +5,18 @@ from dataclasses import replace
 from decimal import Decimal, InvalidOperation
 from typing import Final
 
-from adapters.mapping.mapping import Read
+from adapters.mapping.mapping import MappingResult
 from adapters.mapping.paths import Tree
 from canonical.currencies import MINOR_UNITS
 from canonical.message import Message
 from canonical.trade import BlockFigures, FundFigures
-from node.clients.scale import GROSS_TOLERANCE, StatedAmount, amount_of, value_of
+from node.clients.scale import GROSS_TOLERANCE, StatedAmount, compute_value, select_stated_amount
 
 _ROUNDING: Final = Decimal("0.0001")  # of an average price
 _OTHER_PARTS: Final = (("32", "31"), ("14", "6"))  # quantity and price of the last fill, and of the order
 
 
-def without_foreign_gross(report: Tree, said: Read, *, in_percent: bool) -> Read:
+def drop_unrelated_gross(report: Tree, said: MappingResult, *, in_percent: bool) -> MappingResult:
     """Drop the gross amount of an execution report where it is that of another quantity than the block's.
 
     Engines send in 381 the amount of the last fill, or of an order that runs over several days.
@@ -29,7 +29,7 @@ def without_foreign_gross(report: Tree, said: Read, *, in_percent: bool) -> Read
         quantity, price = (positive_number(report.get(tag)) for tag in tags)
         if quantity and price and quantity != block.quantity:
             off = abs(gross - quantity * price / (100 if in_percent else 1))
-            if off <= gross * GROSS_TOLERANCE + unit and off < abs(gross - value_of(block)):
+            if off <= gross * GROSS_TOLERANCE + unit and off < abs(gross - compute_value(block)):
                 bare = block.model_copy(update={"gross": None})
                 notice = said.messages[0].model_copy(update={"block": bare})
                 figures = {name: value for name, value in said.document["block"].items() if name != "gross"}
@@ -55,13 +55,13 @@ def _stated_amounts(fields: Tree, message: Message, *, has_funds: bool) -> Itera
     accounts = [one for one in fields.get("78", ()) if isinstance(one, dict)]
     net = positive_number(fields.get("118"))
     if block is not None and block.gross is not None:
-        yield StatedAmount("gross", block.gross.amount, block.gross.currency, value_of(block))
+        yield StatedAmount("gross", block.gross.amount, block.gross.currency, compute_value(block))
     elif block is not None and net and not has_funds:
-        yield StatedAmount("net", net, block.price.currency, value_of(block))
+        yield StatedAmount("net", net, block.price.currency, compute_value(block))
     has_own_net = any("154" in one for one in accounts)
     has_charges = any(positive_number(one.get("12")) or "136" in one for one in (fields, *accounts))
     for fund in funds:
-        stated = amount_of(fund, getattr(message, "terms").side)  # noqa: B009 - only some kinds have terms
+        stated = select_stated_amount(fund, getattr(message, "terms").side)  # noqa: B009 - only some kinds have terms
         if fund.gross is not None:
             yield stated._replace(added=Decimal(0))
         elif has_own_net or (net and has_charges):

@@ -26,29 +26,29 @@ def is_known_to_all(contract: str | None) -> bool:
     return contract is not None and contract.partition(":")[0] not in WITH_EARLIER_RELEASES
 
 
-def is_unknown_kind(message: Message) -> bool:
+def needs_newer_release(message: Message) -> bool:
     """Return whether a message is a trust bank's affirmation or a one-fund cancellation."""
-    return isinstance(message, TrustBankAffirmation) or takes_out_a_fund(message)
+    return isinstance(message, TrustBankAffirmation) or cancels_one_fund(message)
 
 
-def takes_out_a_fund(message: Message) -> bool:
+def cancels_one_fund(message: Message) -> bool:
     """Return whether a message cancels a single fund of another message."""
     return isinstance(message, Cancellation) and message.account is not None
 
 
-def says_too_much(message: Message, contract: str | None) -> bool:
+def has_unsupported_fields(message: Message, contract: str | None) -> bool:
     """Return whether a message has fields that some nodes on this matching version do not know."""
     return (contract or "").partition(":")[0] not in WITH_MARKETS and says_more(message)
 
 
-def unmarked_transactions(messages: Iterable[Message], contract: str | None) -> tuple[Problem, ...]:
+def reject_non_trades(messages: Iterable[Message], contract: str | None) -> tuple[Problem, ...]:
     """Return problems for a repo, loan or collateral that would lose its type and settle as a trade."""
-    return tuple(dict.fromkeys(no_trade(one for one in messages if says_too_much(one, contract))))
+    return tuple(dict.fromkeys(no_trade(one for one in messages if has_unsupported_fields(one, contract))))
 
 
 def with_known_fields(message: Message, contract: str | None) -> Message:
     """Return `message` without the fields that some nodes on this matching version do not know."""
-    if says_too_much(message, contract):
+    if has_unsupported_fields(message, contract):
         message = _without_details(message)
     return message if is_known_to_all(contract) else _as_at_first(message)
 

@@ -1,11 +1,11 @@
 """Build the links of a node's clients, one for each kind of transport."""
 
 from adapters.catalog import LINKS
-from adapters.link import LargeFile, Link, Oversized, Refusals
+from adapters.link import LargeFile, Link, OversizedInput, RejectionHandler
 from node.setup.settings import NodeSettings, SettingsError
 
 
-def links_of(settings: NodeSettings, refusals: Refusals) -> dict[str, Link]:
+def build_links(settings: NodeSettings, refusals: RejectionHandler) -> dict[str, Link]:
     """Build a link of each kind, even without clients, since one may be added while the node runs.
 
     API clients poll and have no link: see node.api. Raises SettingsError if clients' settings conflict.
@@ -22,16 +22,16 @@ def links_of(settings: NodeSettings, refusals: Refusals) -> dict[str, Link]:
     return links
 
 
-class NothingRefused:
+class NullRejectionHandler:
     """A no-op implementation of Refusals, for links that never receive messages."""
 
-    async def refused_by_engine(self, client: str, raw: bytes, reject: bytes) -> None:
+    async def record_engine_reject(self, client: str, raw: bytes, reject: bytes) -> None:
         """Ignore a message that the link's engine rejected."""
 
-    async def refused_unread(self, oversized: Oversized) -> None:
+    async def reject_oversized(self, oversized: OversizedInput) -> None:
         """Ignore an oversized file."""
 
-    async def taken_in_sections(self, large: LargeFile) -> bool:
+    async def ingest_in_sections(self, large: LargeFile) -> bool:
         """Return False: the file is not read in sections."""
         del large
         return False

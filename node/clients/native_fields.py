@@ -7,10 +7,10 @@ from adapters.mapping.rules import FieldRule, MappingFile
 _CHOICE = re.compile(r"\[[^]]*\]")
 
 
-def own_field(mapping: MappingFile, place: str) -> str:
+def find_native_field(mapping: MappingFile, place: str) -> str:
     """Return the native field that a canonical field is read from; empty if none or several."""
     for rules in (mapping.field, [rule for group in mapping.group for rule in group.field]):
-        fields = {plain(rule.at[0]) for rule in rules if rule.reads and _is_in(rule, place)}
+        fields = {strip_selectors(rule.at[0]) for rule in rules if rule.reads and _is_in(rule, place)}
         if fields:
             return fields.pop() if len(fields) == 1 else ""
     return ""
@@ -18,9 +18,9 @@ def own_field(mapping: MappingFile, place: str) -> str:
 
 def _is_in(rule: FieldRule, place: str) -> bool:
     """Whether a rule reads a canonical place or a part of it."""
-    return f"{plain(rule.to[0])}/".startswith(f"{place}/") and not rule.at[0].startswith("@")
+    return f"{strip_selectors(rule.to[0])}/".startswith(f"{place}/") and not rule.at[0].startswith("@")
 
 
-def plain(place: str) -> str:
+def strip_selectors(place: str) -> str:
     """Return a field path without its bracketed selectors."""
     return _CHOICE.sub("", place)

@@ -12,7 +12,7 @@ from canonical.calculation.arithmetic import EXACT
 _TIMES_TOO_MUCH = 10  # more than any rounding, and less than the hundred that it is
 
 
-def percent_as_rate(fund: Tree) -> str:
+def check_commission_rate(fund: Tree) -> str:
     """Return an error text if the net amount shows a commission rate to be a percentage; else empty."""
     rate, net = _decimal(fund, "commission", "amount"), _decimal(fund, "net", "amount")
     gross = _gross(fund)

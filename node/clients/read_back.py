@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 from decimal import Decimal, InvalidOperation
 from typing import Any, Final
 
-from adapters.format import Decoded, FormatSettings
-from adapters.mapping.paths import Tree, find, first
+from adapters.format import FormatSettings, NativeMessage
+from adapters.mapping.paths import Tree, find, get_first
 from adapters.mapping.rules import FieldRule, MappingFile
 from adapters.mapping.write import native_text
 from canonical.amounts import total
@@ -126,7 +126,9 @@ def _sets_account(mapping: MappingFile) -> bool:
     return any(at in _OWN_ACCOUNT for at in (*constants, *coded))
 
 
-def _compare_own_layout(mapping: MappingFile, messages: Sequence[Decoded], document: Tree) -> Iterator[str]:
+def _compare_own_layout(
+    mapping: MappingFile, messages: Sequence[NativeMessage], document: Tree
+) -> Iterator[str]:
     """Yield the fields that the mapping writes and that do not come back as the instruction has them."""
     for rule in mapping.fields_written:
         if rule.to_paths[0][0].name not in _CHECKED or rule.converter.gathers:
@@ -140,7 +142,7 @@ def _compare_own_layout(mapping: MappingFile, messages: Sequence[Decoded], docum
 
 def _expected(rule: FieldRule, document: Tree) -> Any:
     """Return the text that a rule has to write. An account or a reference that is cut short is wrong."""
-    value = next((found for path in rule.to_paths if (found := first(document, path)) is not None), None)
+    value = next((found for path in rule.to_paths if (found := get_first(document, path)) is not None), None)
     if value is None or rule.to[0].endswith("account_name"):
         return None
     return str(value) if rule.convert == "text" and not rule.native_codes else native_text(rule, value)

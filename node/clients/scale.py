@@ -56,7 +56,7 @@ class StatedAmount(NamedTuple):
         return GROSS_TOLERANCE if self.name == "gross" else NET_TOLERANCE
 
 
-def scale_problems(
+def find_scale_problems(
     messages: Sequence[Message], multipliers: Mapping[str, Decimal] = _NO_MULTIPLIERS
 ) -> Iterator[Problem]:
     """Yield a problem, at its canonical place, for each block and fund whose figures differ in unit.
@@ -66,29 +66,29 @@ def scale_problems(
     for message in messages:
         block: BlockFigures | None = getattr(message, "block", None)
         if block is not None and block.gross is not None:
-            stated = StatedAmount("gross", block.gross.amount, block.gross.currency, value_of(block))
+            stated = StatedAmount("gross", block.gross.amount, block.gross.currency, compute_value(block))
             yield from _problems("block", block, stated, multipliers)
         funds: Sequence[FundFigures] = getattr(message, "funds", ())
         for number, fund in enumerate(funds):
             side = getattr(message, "terms").side  # noqa: B009 - only some kinds of message have terms
-            yield from _problems(f"funds.{number}", fund, amount_of(fund, side), multipliers)
+            yield from _problems(f"funds.{number}", fund, select_stated_amount(fund, side), multipliers)
         if block is not None:
             for name in ("allocations", "funds"):
                 for number, part in enumerate(getattr(message, name, ())):
                     yield from _price_problems(f"{name}.{number}.price", part, block)
 
 
-def value_of(part: BlockFigures | FundFigures) -> Decimal:
+def compute_value(part: BlockFigures | FundFigures) -> Decimal:
     """Return quantity x price."""
     return _CONTEXT.multiply(part.quantity, part.price.value)
 
 
-def amount_of(fund: FundFigures, side: Side) -> StatedAmount:
+def select_stated_amount(fund: FundFigures, side: Side) -> StatedAmount:
     """Return a fund's amount to compare with quantity x price: gross if stated, otherwise net."""
     if fund.gross is None:
         return _net_amount_of(fund, side)
     accrued = fund.accrued.amount if fund.accrued is not None else _ZERO
-    return StatedAmount("gross", fund.gross.amount, fund.gross.currency, value_of(fund), accrued)
+    return StatedAmount("gross", fund.gross.amount, fund.gross.currency, compute_value(fund), accrued)
 
 
 def _net_amount_of(fund: FundFigures, side: Side) -> StatedAmount:
@@ -97,10 +97,10 @@ def _net_amount_of(fund: FundFigures, side: Side) -> StatedAmount:
     add = _CONTEXT.add if side is Side.BUY else _CONTEXT.subtract
     for charge in (fund.commission, fund.consumption_tax, *(fee.charge for fee in fund.fees)):
         added = add(added, charge.amount)
-    return StatedAmount("net", fund.net.amount, fund.net.currency, value_of(fund), added)
+    return StatedAmount("net", fund.net.amount, fund.net.currency, compute_value(fund), added)
 
 
-def net_fault(fund: FundFigures, side: Side) -> str:
+def describe_net_scale_error(fund: FundFigures, side: Side) -> str:
     """Describe how a net amount differs in unit from its gross amount; empty where it does not."""
     net = _net_amount_of(fund, side)
     bare = _CONTEXT.subtract(net.amount, net.added)
@@ -126,13 +126,13 @@ def _price_problems(path: str, part: Allocation | FundFigures, block: BlockFigur
 def _problems(
     place: str, part: BlockFigures | FundFigures, stated: StatedAmount, multipliers: Mapping[str, Decimal]
 ) -> Iterator[Problem]:
-    text = scale_fault(stated, multipliers) if stated.currency == part.price.currency else ""
+    text = describe_scale_error(stated, multipliers) if stated.currency == part.price.currency else ""
     if text:
         path = f"{place}.{stated.name}.amount"
         yield build_problem(field=path, value=plain(stated.amount), rule=Rule.SUM, text=text, path=path)
 
 
-def scale_fault(stated: StatedAmount, multipliers: Mapping[str, Decimal] = _NO_MULTIPLIERS) -> str:
+def describe_scale_error(stated: StatedAmount, multipliers: Mapping[str, Decimal] = _NO_MULTIPLIERS) -> str:
     """Describe how an amount's unit differs from that of quantity x price; empty where it does not."""
     bare = _CONTEXT.subtract(stated.amount, stated.added)
     if stated.value in (bare, stated.amount) or stated.value <= 0:

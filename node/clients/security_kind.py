@@ -10,9 +10,9 @@ from decimal import Decimal
 from typing import Final, NamedTuple
 
 from adapters.bounded_problem import build_problem
-from adapters.format import Decoded
-from adapters.mapping.paths import Getter, Tree, getter, parse_path
-from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, Level, MappingFile
+from adapters.format import NativeMessage
+from adapters.mapping.paths import Getter, Tree, compile_getter, parse_path
+from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, MappingFile, RuleLevel
 from adapters.messages import CodedText
 from canonical.amounts import Price
 from canonical.message import Message
@@ -52,12 +52,12 @@ _FIX_BOND_SIGNS: Final = ("541", "224", "236", "157", "158", "240", "873", "874"
 _NO_DATE: Final = "9999"  # the year that some systems give a security without an end
 
 _MT_TYPES: Final = tuple(
-    getter(parse_path(f"{place}/type"))
+    compile_getter(parse_path(f"{place}/type"))
     for place in ("CONFDET/36CONF", "CONFDET/36ALLO", "ORDRDET/36CONF", "ORDRDET/36EXEC", "ORDRDET/36ORDR")
 )
 _MT_IS_FACE: Final = {"UNIT": False, "FAMT": True, "AMOR": True}
 _ISO_IS_FACE: Final = tuple(
-    (getter(parse_path(f"TradDtls/ConfQty/{place}")), is_face)
+    (compile_getter(parse_path(f"TradDtls/ConfQty/{place}")), is_face)
     for place, is_face in (
         ("Qty/Unit", False),
         ("Qty/FaceAmt", True),
@@ -76,7 +76,9 @@ class _UnitsEvidence(NamedTuple):
 
 
 def _getters(holders: str, places: str) -> tuple[Getter, ...]:
-    return tuple(getter(parse_path(f"{one}/{at}")) for one in holders.split() for at in places.split())
+    return tuple(
+        compile_getter(parse_path(f"{one}/{at}")) for one in holders.split() for at in places.split()
+    )
 
 
 _UNITS_EVIDENCE: Final = {
@@ -93,7 +95,7 @@ _UNITS_EVIDENCE: Final = {
 }
 _CFI_LENGTH: Final = 6
 _MULTIPLIERS: Final = {
-    format_kind: tuple((place, getter(parse_path(place))) for place in places)
+    format_kind: tuple((place, compile_getter(parse_path(place))) for place in places)
     for format_kind, places in {
         _FIX: ("231", "228"),
         _MT: tuple(
@@ -106,7 +108,9 @@ _MULTIPLIERS: Final = {
 }
 
 
-def stated_kind(mapping: MappingFile, parts: Sequence[Decoded], messages: Sequence[Message]) -> KindStatement:
+def detect_security_kind(
+    mapping: MappingFile, parts: Sequence[NativeMessage], messages: Sequence[Message]
+) -> KindStatement:
     """Return whether a native message states units or a face amount. messages: its canonical form."""
     found = {_stated_in(mapping, part.fields, messages) for part in parts} - {KindStatement.NONE}
     if found == {KindStatement.FACE_AMOUNT, KindStatement.PERCENT_OF_FACE}:
@@ -119,7 +123,7 @@ def _stated_in(mapping: MappingFile, fields: Tree, messages: Sequence[Message]) 
     if reads_percent(mapping, fields):
         # A layout of a client's own may divide by 100 to turn pence into pounds.
         may_be_pence = mapping.format not in (_FIX, _MT, _ISO) and any(
-            price.currency in QUOTED_IN_MINOR_UNITS for price in prices_in(messages)
+            price.currency in QUOTED_IN_MINOR_UNITS for price in iter_prices(messages)
         )
         return KindStatement.UNCLEAR if is_face is False or may_be_pence else KindStatement.PERCENT_OF_FACE
     if is_face is None:
@@ -182,12 +186,12 @@ def _may_be_bond_in_units(format_kind: str, fields: Tree) -> bool:
     return any(_is_set(get(fields)) for get in evidence.bond_signs) if is_debt is None else is_debt
 
 
-def reads_percent(level: Level, native: Tree) -> bool:
+def reads_percent(level: RuleLevel, native: Tree) -> bool:
     """Return whether any mapping rule at this level reads a price in percent from these fields."""
     rules, groups = _percent_rules(level)
     for rule in rules:
         if all(condition.holds(native) for condition in rule.conditions):
-            text = rule.looked_up(native) or rule.default
+            text = rule.look_up(native) or rule.default
             if text and (rule.to[0] != PRICE_BY or rule.codes.get(str(text), text) == PERCENT):
                 return True
     for group in groups:
@@ -200,10 +204,11 @@ def reads_percent(level: Level, native: Tree) -> bool:
 
 _PercentRules = tuple[tuple[FieldRule, ...], tuple[GroupRule, ...]]
 _LEVELS_MAX: Final = 4096
-_by_level: dict[int, tuple[Level, _PercentRules]] = {}  # levels cannot be hashed; an entry keeps its id taken
+# levels cannot be hashed; an entry keeps its id taken
+_by_level: dict[int, tuple[RuleLevel, _PercentRules]] = {}
 
 
-def _percent_rules(level: Level) -> _PercentRules:
+def _percent_rules(level: RuleLevel) -> _PercentRules:
     """Return the rules of a level that read percent prices, and its groups that have such rules."""
     known = _by_level.get(id(level))
     if known is None:
@@ -215,7 +220,7 @@ def _percent_rules(level: Level) -> _PercentRules:
     return known[1]
 
 
-def prices_in(messages: Sequence[Message]) -> Iterator[Price]:
+def iter_prices(messages: Sequence[Message]) -> Iterator[Price]:
     """Yield the prices of blocks and funds."""
     for message in messages:
         funds = (*getattr(message, "allocations", ()), *getattr(message, "funds", ()))
@@ -225,11 +230,11 @@ def prices_in(messages: Sequence[Message]) -> Iterator[Price]:
 
 
 def _are_face_prices(messages: Sequence[Message]) -> bool:
-    return all(price.value <= FACE_PRICE_MAX for price in prices_in(messages))
+    return all(price.value <= FACE_PRICE_MAX for price in iter_prices(messages))
 
 
-def missing_price_type(
-    mapping: MappingFile, parts: Sequence[Decoded], messages: Sequence[Message]
+def check_price_type(
+    mapping: MappingFile, parts: Sequence[NativeMessage], messages: Sequence[Message]
 ) -> Iterator[Problem]:
     """Yield a problem for a FIX message that leaves the unit of its price open, unless its amounts tell it.
 
@@ -241,7 +246,7 @@ def missing_price_type(
     tag, is_debt = _fix_kind(fields)
     sign = _fix_bond_sign(mapping, fields) if is_debt is None else ""
     is_fixed = fields.get(_PRICE_TYPE) == "3" and _PRICE_TYPE not in mapping.ignores
-    if not (is_debt or sign or is_fixed) or reads_percent(mapping, fields) or not [*prices_in(messages)]:
+    if not (is_debt or sign or is_fixed) or reads_percent(mapping, fields) or not [*iter_prices(messages)]:
         return
     is_face_price = bool(is_debt or sign) and _are_face_prices(messages)
     if (is_face_price or not is_debt) and confirms_price(fields, messages, exactly=is_face_price):
@@ -260,7 +265,7 @@ def missing_price_type(
         yield build_problem(field=_PRICE_TYPE, rule=Rule.REQUIRED, text=text, line=parts[0].line)
 
 
-def stated_multipliers(mapping: MappingFile, head: Decoded) -> dict[str, Decimal]:
+def read_multipliers(mapping: MappingFile, head: NativeMessage) -> dict[str, Decimal]:
     """Return a message's contract multiplier and factor by their fields, where they are not 1."""
     found = (
         (place, positive_number(get(head.fields))) for place, get in _MULTIPLIERS.get(mapping.format, ())

@@ -7,16 +7,16 @@ from typing import Final
 
 from pydantic import ValidationError
 
-from adapters.format import Decoded
-from adapters.mapping.mapping import Read
+from adapters.format import NativeMessage
+from adapters.mapping.mapping import MappingResult
 from adapters.mapping.paths import Tree
 from adapters.mapping.rules import MappingFile
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from canonical.trade import FundFigures, Side
-from node.clients.fix_amounts import without_foreign_gross
+from node.clients.fix_amounts import drop_unrelated_gross
 from node.clients.minor_units import QUOTED_IN_MINOR_UNITS, minor_unit_in, with_minor_unit_advice
-from node.clients.scale import net_fault, scale_problems
-from node.clients.security_kind import missing_price_type, prices_in, reads_percent, stated_multipliers
+from node.clients.scale import describe_net_scale_error, find_scale_problems
+from node.clients.security_kind import check_price_type, iter_prices, read_multipliers, reads_percent
 
 Locate = Callable[[Sequence[Problem]], Sequence[Problem]]
 """Moves problems from canonical places to the client's own fields."""
@@ -25,7 +25,9 @@ _EXECUTION_REPORT: Final = ("fix", "8")
 _NET_OF_FUND: Final = re.compile(r"funds\.([0-9]+)\.net")
 
 
-def self_checked(mapping: MappingFile | None, parts: Sequence[Decoded], said: Read, locate: Locate) -> Read:
+def check_consistency(
+    mapping: MappingFile | None, parts: Sequence[NativeMessage], said: MappingResult, locate: Locate
+) -> MappingResult:
     """Return the parsed message, rejected if its figures conflict or its price has no clear unit.
 
     mapping: None for the canonical layout itself.
@@ -37,12 +39,12 @@ def self_checked(mapping: MappingFile | None, parts: Sequence[Decoded], said: Re
     if mapping is not None:
         head = parts[0].fields
         if (mapping.format, mapping.message) == _EXECUTION_REPORT and "381" in head:
-            said = without_foreign_gross(head, said, in_percent=reads_percent(mapping, head))
-        problems += missing_price_type(mapping, parts, said.messages)
+            said = drop_unrelated_gross(head, said, in_percent=reads_percent(mapping, head))
+        problems += check_price_type(mapping, parts, said.messages)
         problems += _capitalised_minor_units(parts, said)
     if not problems:
-        multipliers = stated_multipliers(mapping, parts[0]) if mapping is not None else {}
-        found = list(dict.fromkeys(scale_problems(said.messages, multipliers)))
+        multipliers = read_multipliers(mapping, parts[0]) if mapping is not None else {}
+        found = list(dict.fromkeys(find_scale_problems(said.messages, multipliers)))
         problems += locate(found[:PROBLEMS_PER_MESSAGE_MAX]) if found else ()
     return (
         replace(said, messages=(), problems=tuple(problems[:PROBLEMS_PER_MESSAGE_MAX])) if problems else said
@@ -59,13 +61,13 @@ def _with_unit_cause(problem: Problem, document: Tree) -> Problem:
         fund = FundFigures.model_validate(document.get("funds", ())[int(place[1])])
     except (IndexError, ValidationError):  # the other problems of the message say what the fund lacks
         return problem
-    text = net_fault(fund, Side(side))
+    text = describe_net_scale_error(fund, Side(side))
     return problem.model_copy(update={"text": text}) if text else problem
 
 
-def _capitalised_minor_units(parts: Sequence[Decoded], said: Read) -> list[Problem]:
+def _capitalised_minor_units(parts: Sequence[NativeMessage], said: MappingResult) -> list[Problem]:
     """Find codes such as GBp, which a lenient format has capitalised like any other code."""
-    currencies = (price.currency for price in prices_in(said.messages))
+    currencies = (price.currency for price in iter_prices(said.messages))
     if QUOTED_IN_MINOR_UNITS.isdisjoint(currencies):
         return []
     return [with_minor_unit_advice(one) for part in parts for one in part.objections if minor_unit_in(one)]

@@ -16,7 +16,7 @@ from node.setup.toml_folder import toml_files
 KNOWN_FILE = "settings.json"
 
 
-class KnownSettings(BaseModel):
+class LoadedSettings(BaseModel):
     """Record of the configuration files that a running node has loaded.
 
     pid: the process that loaded them. files: the digest of each, by path. needs_restart: sentences about
@@ -34,25 +34,25 @@ class KnownSettings(BaseModel):
         write_private(folder / KNOWN_FILE, self.model_dump_json().encode())
 
 
-def known_settings(folder: Path) -> KnownSettings | None:
+def read_loaded_settings(folder: Path) -> LoadedSettings | None:
     """Read a data folder's record of loaded configuration files; None if missing or invalid."""
     try:
-        return KnownSettings.model_validate_json((folder / KNOWN_FILE).read_bytes())
+        return LoadedSettings.model_validate_json((folder / KNOWN_FILE).read_bytes())
     except (OSError, ValidationError):
         return None
 
 
-def contents(settings: NodeSettings) -> dict[str, str]:
+def digest_settings_files(settings: NodeSettings) -> dict[str, str]:
     """Return by path the digest of each client and user configuration file; empty without files."""
     if settings.file is None:
         return {}
     folders = {mappings_folder(client) for client in settings.clients}
     mappings = (path for folder in sorted(folders) for path in toml_files(folder, "**/*.toml"))
-    people = settings.people_files if settings.page is not None else ()
-    return digests((settings.file, *settings.client_files, *people, *mappings, *named_files(settings)))
+    people = settings.user_files if settings.page is not None else ()
+    return digest_files((settings.file, *settings.client_files, *people, *mappings, *named_files(settings)))
 
 
-def digests(files: Iterable[Path]) -> dict[str, str]:
+def digest_files(files: Iterable[Path]) -> dict[str, str]:
     """Return each file's digest by path, with folder symlinks resolved; empty for an unreadable file."""
     return {str(file.parent.resolve() / file.name): _digest(file) for file in files}
 

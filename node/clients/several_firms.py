@@ -2,17 +2,17 @@
 
 from collections.abc import Iterator
 
-from adapters.mapping.converters import CONVERTERS, Options
+from adapters.mapping.converters import CONVERTERS, ConverterOptions
 from adapters.mapping.paths import Tree
 from canonical.identifiers import Party
 from canonical.problems import Problem, Rule
-from node.clients.code_lookup import Directory, valid
+from node.clients.code_lookup import MasterDataIndex, try_validate
 
 FIRMS = "@firms"  # mappings put every BIC and LEI here that names the other side, for this alone
 _OF_ONE_GROUP = 4  # characters at the start of a BIC
 
 
-def several_firms(document: Tree, directory: Directory) -> Iterator[Problem]:
+def check_single_counterparty(document: Tree, directory: MasterDataIndex) -> Iterator[Problem]:
     """Yield a problem if a document's counterparty codes belong to two different firms."""
     codes = document.get(FIRMS, ())
     if len(codes) <= 1:
@@ -25,9 +25,12 @@ def several_firms(document: Tree, directory: Directory) -> Iterator[Problem]:
             return
 
 
-def _may_be_one(one: str, other: str, directory: Directory) -> bool:
+def _may_be_one(one: str, other: str, directory: MasterDataIndex) -> bool:
     """Whether two codes may name the same firm. A BIC is a firm's all over the world."""
-    parties = [valid(Party, CONVERTERS["party"].decode(code, Options(issuer="FIX"))) for code in (one, other)]
+    parties = [
+        try_validate(Party, CONVERTERS["party"].decode(code, ConverterOptions(issuer="FIX")))
+        for code in (one, other)
+    ]
     bics = [party.bic for party in parties if party is not None and party.bic is not None]
     known = [party and directory.institution(party) for party in parties]
     if all(known):

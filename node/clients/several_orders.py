@@ -17,7 +17,7 @@ _ORDERS_MAX = 14  # a message holds 20 links, and names other things too
 _REFERENCE: TypeAdapter[str] = TypeAdapter(Reference)
 
 
-def add_orders(document: Tree) -> None:
+def add_order_links(document: Tree) -> None:
     """Add a link for each order in a document; of too many, the first 14 in sorted order."""
     said = list(dict.fromkeys(_references(document.pop(ORDERS, None) or ())))
     links = document.get("links", [])

@@ -9,10 +9,10 @@ from itertools import islice
 
 from typing_extensions import override
 
-from adapters.format import Decoded
+from adapters.format import NativeMessage
 from adapters.formats.canonical_json.format import CANONICAL, Submitted
 from adapters.links.http.settings import HttpLinkSettings
-from adapters.mapping.mapping import LEFT, RAW, Complete, Read, located, read
+from adapters.mapping.mapping import LEFT, RAW, Completer, MappingResult, locate_problems, read_native
 from adapters.mapping.rules import MappingFile
 from canonical.answer import Answer
 from canonical.encoding import canonical_bytes
@@ -21,9 +21,9 @@ from canonical.problems import Problem
 from canonical.settlement.quantity_type import KindStatement
 from node.clients.canonical_client import CanonicalClient
 from node.clients.client import Client
-from node.clients.list_trades import of_rows
 from node.clients.security_kind import KIND
-from node.clients.sent_sheet import SheetReading, SheetTrade, opened
+from node.clients.stored_upload import StoredUploadTrade, UploadMapping, unpack_upload
+from node.clients.upload_defaults import with_upload_defaults
 from node.network.network_file import Network
 from node.setup.settings import ClientSettings
 
@@ -36,7 +36,7 @@ def staff_name(institution: str) -> str:
     return f"{_STAFF}{institution}"
 
 
-def written(messages: tuple[Message, ...]) -> bytes:
+def encode_staff_messages(messages: tuple[Message, ...]) -> bytes:
     """Encode messages from staff as the canonical bytes that the node receives."""
     return canonical_bytes(Submitted(messages=messages))
 
@@ -50,24 +50,24 @@ class StaffClient(CanonicalClient):
         self._sheets: dict[str, MappingFile] = {}
 
     @override
-    def decode(self, raw: bytes) -> tuple[Decoded, ...]:
+    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode canonical messages or an upload; a legacy upload uses the mapping stored with it."""
-        head, file = opened(raw)
+        head, file = unpack_upload(raw)
         if head is None:
             return super().decode(raw)
         if not head.mapping:
             return tuple(map(self._decode_trade, head.trades))
-        name, sheet = head.reading, SheetReading(head.mapping)
+        name, sheet = head.mapping_name, UploadMapping(head.mapping)
         self._sheets = {name: sheet.mapping, **dict(islice(self._sheets.items(), SHEETS_MAX - 1))}
         return tuple(replace(one, message=name) for one in sheet.codec.decode(file))
 
-    def _decode_trade(self, trade: SheetTrade) -> Decoded:
+    def _decode_trade(self, trade: StoredUploadTrade) -> NativeMessage:
         [decoded] = super().decode(trade.messages.encode())
         kind = {KIND: KindStatement.PERCENT_OF_FACE.value} if trade.in_percent else {}
         return replace(decoded, fields={**decoded.fields, **kind})
 
     @override
-    def echo(self, name: str, *parts: Decoded) -> dict[str, str]:
+    def echo(self, name: str, *parts: NativeMessage) -> dict[str, str]:
         """Return the kind of security that an upload has stated, for the settlement instruction."""
         return {KIND: str(parts[0].fields[KIND])} if parts and KIND in parts[0].fields else {}
 
@@ -90,24 +90,24 @@ class StaffClient(CanonicalClient):
     def read(
         self,
         name: str,
-        parts: Sequence[Decoded],
+        parts: Sequence[NativeMessage],
         given: Mapping[str, str],
-        complete: Complete = LEFT,
-        head: Decoded | None = None,
-    ) -> Read:
+        complete: Completer = LEFT,
+        head: NativeMessage | None = None,
+    ) -> MappingResult:
         """Parse a canonical submission, or the rows of a legacy upload."""
         if name not in self._sheets:
             return super().read(name, parts, given, complete, head)
-        return read(self._sheets[name], parts, given, of_rows(complete, given[RAW]))
+        return read_native(self._sheets[name], parts, given, with_upload_defaults(complete, given[RAW]))
 
     @override
-    def located(
-        self, name: str, parts: Sequence[Decoded], given: Mapping[str, str], problems: Sequence[Problem]
+    def locate_problems(
+        self, name: str, parts: Sequence[NativeMessage], given: Mapping[str, str], problems: Sequence[Problem]
     ) -> tuple[Problem, ...]:
         """Return the problems, each pointing at a JSON field or a column of the upload."""
         if name not in self._sheets:
-            return super().located(name, parts, given, problems)
-        return located(self._sheets[name], parts, given, problems)
+            return super().locate_problems(name, parts, given, problems)
+        return locate_problems(self._sheets[name], parts, given, problems)
 
     @override
     def answer(self, name: str, answer: Answer, echo: Mapping[str, str]) -> list[bytes]:
@@ -115,7 +115,7 @@ class StaffClient(CanonicalClient):
         return []
 
 
-class WithStaff(Mapping[str, Client]):
+class ClientsWithStaff(Mapping[str, Client]):
     """A node's clients by name, plus a staff client for each institution that its provider acts for."""
 
     def __init__(self, clients: Mapping[str, Client], network: Callable[[], Network], sp: str) -> None:
@@ -141,11 +141,11 @@ class WithStaff(Mapping[str, Client]):
         network, made = self._network(), self._made
         if made is None or made[0] is not network:
             served = () if network.shadow else sorted(network.served_by(self._sp))
-            made = self._made = network, {staff_name(lei): staff_client(lei, network) for lei in served}
+            made = self._made = network, {staff_name(lei): build_staff_client(lei, network) for lei in served}
         return made[1]
 
 
-def staff_client(institution: str, network: Network) -> StaffClient:
+def build_staff_client(institution: str, network: Network) -> StaffClient:
     """Build the virtual client for an institution's staff."""
     settings = ClientSettings.model_validate(
         {"name": "staff", "institution": institution, "format": CANONICAL, "link": HttpLinkSettings()}

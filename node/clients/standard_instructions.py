@@ -7,8 +7,8 @@ from collections.abc import Callable, Mapping
 from decimal import Decimal
 from typing import Any, Final
 
-from adapters.format import Decoded
-from adapters.mapping.paths import all_getter, first, parse_path
+from adapters.format import NativeMessage
+from adapters.mapping.paths import compile_all_getter, get_first, parse_path
 
 Reading = dict[str, Any]
 """A message's field values, by the names that an alarm uses; None for an omitted field."""
@@ -20,17 +20,17 @@ _MT_AMOUNTS: Final = {"19DEAL": "gross", "19ACRU": "accrued", "19EXEC": "commiss
 _ISO_AMOUNTS: Final = {"TradAmt": "gross", "AcrdIntrstAmt": "accrued", "ExctgBrkrAmt": "commission"}
 
 
-def find_reader(message: str) -> Callable[[Decoded], Reading] | None:
+def find_reader(message: str) -> Callable[[NativeMessage], Reading] | None:
     """Return the reader for a native message type; None for a firm's own layout."""
     return _READERS.get(message.partition(".00")[0])
 
 
-def _read_mt(decoded: Decoded) -> Reading:
+def _read_mt(decoded: NativeMessage) -> Reading:
     at = _lookup(decoded)
     movement = _MT_MOVEMENTS.get(decoded.message[-3:])
     amounts = [
         (name, part)
-        for entry in all_getter(parse_path("SETDET/AMT"))(decoded.fields)
+        for entry in compile_all_getter(parse_path("SETDET/AMT"))(decoded.fields)
         for name, part in entry.items()
         if name.startswith("19")
     ]
@@ -58,7 +58,7 @@ def _read_mt(decoded: Decoded) -> Reading:
     }
 
 
-def _read_iso_instruction(decoded: Decoded) -> Reading:
+def _read_iso_instruction(decoded: NativeMessage) -> Reading:
     at = _lookup(decoded)
     kind = "SttlmTpAndAddtlParams"
     movement = _ISO_MOVEMENTS.get((at(f"{kind}/SctiesMvmntTp"), at(f"{kind}/Pmt")))
@@ -90,7 +90,7 @@ def _read_iso_instruction(decoded: Decoded) -> Reading:
     }
 
 
-def _read_iso_cancellation(decoded: Decoded) -> Reading:
+def _read_iso_cancellation(decoded: NativeMessage) -> Reading:
     at, about = _lookup(decoded), "AcctOwnrTxId/SctiesSttlmTxId"
     return {
         "function": "cancel",
@@ -100,7 +100,7 @@ def _read_iso_cancellation(decoded: Decoded) -> Reading:
     }
 
 
-_READERS: Final[Mapping[str, Callable[[Decoded], Reading]]] = {
+_READERS: Final[Mapping[str, Callable[[NativeMessage], Reading]]] = {
     "MT541": _read_mt,
     "MT543": _read_mt,
     "sese.023": _read_iso_instruction,
@@ -108,8 +108,8 @@ _READERS: Final[Mapping[str, Callable[[Decoded], Reading]]] = {
 }
 
 
-def _lookup(decoded: Decoded) -> Callable[[str], Any]:
-    return lambda path: first(decoded.fields, parse_path(path))
+def _lookup(decoded: NativeMessage) -> Callable[[str], Any]:
+    return lambda path: get_first(decoded.fields, parse_path(path))
 
 
 def _number(text: str | None) -> Decimal | None:

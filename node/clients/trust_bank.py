@@ -24,8 +24,8 @@ from canonical.message import (
 from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.clients.client import Client
-from node.clients.reading_rights import rights_of
-from node.history.by_reference import said_with
+from node.clients.permissions import get_access_rights
+from node.history.by_reference import find_submissions
 
 _MARK = re.compile(r"~[0-9a-f]{6}$")
 _REFERENCE_CHARACTERS_MAX = 64
@@ -35,7 +35,7 @@ _OF_OTHERS = "no message of this name is about your funds alone: answer by the n
 _UNKNOWN = "this network's matching version knows no affirmation by a trust bank: it has to choose matching/3"
 
 
-def in_own_role(
+def apply_sender_role(
     client: Client, messages: Sequence[Message], *, is_known: bool
 ) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
     """Convert a trust bank's affirmations to their own kind, and reject messages outside a role.
@@ -52,12 +52,14 @@ def in_own_role(
     return tuple(_with_mark(client, message) for message in messages), ()
 
 
-def funds_not_held(connection: sqlite3.Connection, client: Client, submission: Submission) -> Problem | None:
+def check_funds_held(
+    connection: sqlite3.Connection, client: Client, submission: Submission
+) -> Problem | None:
     """Return a problem if a trust bank affirms funds that it does not hold, otherwise None.
 
     The problem does not reveal whether a message about others' funds exists.
     """
-    hears = rights_of(client).hears
+    hears = get_access_rights(client).hears
     if hears is None or not hears.funds:
         return None
     for message in submission.messages:
@@ -71,7 +73,7 @@ def funds_not_held(connection: sqlite3.Connection, client: Client, submission: S
 def _accounts_meant(connection: sqlite3.Connection, message: Affirmation) -> Iterator[str]:
     """The codes of the accounts that an affirmation is about; none where no message has the name."""
     for name, part in ((message.answers, None), whole_reference(message.answers)):
-        for messages in said_with(connection, name, message.broker.lei or "", message):
+        for messages in find_submissions(connection, name, message.broker.lei or "", message):
             for said in messages:
                 if isinstance(said, Confirmation) and said.reference == name:
                     funds = said.funds if part is None else said.funds[part - 1 : part]
@@ -84,11 +86,11 @@ def with_own_references(answer: Answer) -> Answer:
     """Return an answer with the ledger's suffix removed from trust banks' references."""
     if all(source.kind is not Kind.TRUST_BANK_AFFIRMATION for source in answer.to):
         return answer
-    to = tuple(s.model_copy(update={"reference": without_mark(s.reference)}) for s in answer.to)
+    to = tuple(s.model_copy(update={"reference": strip_owner_suffix(s.reference)}) for s in answer.to)
     return answer.model_copy(update={"to": to})
 
 
-def without_mark(reference: str) -> str:
+def strip_owner_suffix(reference: str) -> str:
     """Return a trust bank's own reference, given the suffixed one on the ledger."""
     return _MARK.sub("", reference)
 

@@ -17,10 +17,10 @@ from typing import Annotated, Any
 import typer
 
 from adapters.errors import YakujoError
-from adapters.unreadable import unusable
+from adapters.file_errors import describe_os_error
 from node.base.exit_codes import NOT_DONE
 from node.base.version import describe_version
-from node.commands.first_screen import COMMANDS, FirstScreen
+from node.commands.command_list import COMMANDS, RootCommandGroup
 
 TOGETHER = {
     "approve": "decisions",
@@ -47,7 +47,7 @@ def put_together(names: Sequence[str] = COMMANDS) -> typer.Typer:
     """Build the command line, importing only the named commands; the others are placeholders."""
     commands = typer.Typer(
         name="yakujo",
-        cls=FirstScreen,
+        cls=RootCommandGroup,
         help=PURPOSE,
         epilog="Start here: yakujo init trial && yakujo check trial && yakujo run trial",
         no_args_is_help=True,
@@ -111,5 +111,5 @@ def app(arguments: Sequence[str] | None = None, commands: typer.Typer | None = N
     try:
         (commands or typed_in(arguments))(arguments)
     except (YakujoError, OSError) as error:
-        print(f"yakujo: {unusable(error) if isinstance(error, OSError) else error}", file=sys.stderr)
+        print(f"yakujo: {describe_os_error(error) if isinstance(error, OSError) else error}", file=sys.stderr)
         sys.exit(NOT_DONE)

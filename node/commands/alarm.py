@@ -6,11 +6,11 @@ from datetime import UTC, datetime
 import typer
 
 from node.base.exit_codes import FOUND
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 from node.commands.options import HERE, AsJson, Folder, print_json
-from node.monitoring.notices import notice_of
-from node.monitoring.receivers import NotTakenError, Send, receivers_of
-from node.network.loading import load_network
+from node.monitoring.notices import build_notice
+from node.monitoring.receivers import NoticeDeliveryError, Send, build_senders
+from node.network.loader import load_network
 from node.setup.node_folder import NODE_FILE
 from node.setup.settings import SettingsError, load_without_clients
 
@@ -22,7 +22,7 @@ alarm = typer.Typer(
 )
 
 
-class Tried(PrintedModel):
+class AlarmTestResult(OutputModel):
     """The result of sending a test alarm. by: webhook or mail. answer: the response, or the error."""
 
     by: str
@@ -36,14 +36,14 @@ def _group() -> None:
 
 
 @alarm.command("test")
-def try_out(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+def send_test_alarm(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """Send a test notice to the webhook and the mail addresses of node.toml, and say what they answered.
 
     It works with and without a running node. Exit code 1: at least one of them has not accepted it.
     """
     settings = load_without_clients(folder / NODE_FILE)
     network = settings.network_file
-    receivers = receivers_of(settings.alarms, load_network(network).time_zone if network.exists() else "UTC")
+    receivers = build_senders(settings.alarms, load_network(network).time_zone if network.exists() else "UTC")
     if not receivers:
         raise SettingsError(
             f"{folder / NODE_FILE} names nobody to tell of alarms: add [alarms.webhook] or [alarms.mail]"
@@ -57,12 +57,12 @@ def try_out(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     raise typer.Exit(0 if all(one.taken for one in found) else FOUND)
 
 
-async def _try(sp: str, receivers: dict[str, Send]) -> list[Tried]:
+async def _try(sp: str, receivers: dict[str, Send]) -> list[AlarmTestResult]:
     text = "a person asked for this notice, and nothing is wrong"
-    notice, found = notice_of(sp, "test", "test", text, datetime.now(UTC)), []
+    notice, found = build_notice(sp, "test", "test", text, datetime.now(UTC)), []
     for name, send in receivers.items():
         try:
-            found.append(Tried(by=name, taken=True, answer=await send(notice)))
-        except NotTakenError as error:
-            found.append(Tried(by=name, taken=False, answer=str(error)))
+            found.append(AlarmTestResult(by=name, taken=True, answer=await send(notice)))
+        except NoticeDeliveryError as error:
+            found.append(AlarmTestResult(by=name, taken=False, answer=str(error)))
     return found

@@ -5,11 +5,11 @@ from typing import Annotated
 
 import typer
 
-from node.base.toml_files import tables_in
-from node.commands.options import screen
-from node.governance.typed_codes import plan_faults
+from node.base.toml_files import read_toml
+from node.commands.options import make_console
+from node.governance.code_validation import plan_faults
 from node.setup.cards import SetupError, load_card
-from node.setup.founding import assemble as assembled
+from node.setup.genesis import assemble_network
 from node.setup.node_folder import NETWORK_FILE, write_toml
 
 
@@ -38,7 +38,7 @@ def assemble(
     """
     if output.exists():
         raise SetupError(f"{output} exists and is not overwritten: name another file with --output")
-    network = assembled(tables_in(plan, SetupError), [load_card(card) for card in cards])
+    network = assemble_network(read_toml(plan, SetupError), [load_card(card) for card in cards])
     if network.replicas > len(cards):
         given = ", ".join(member.sp for member in network.members)
         raise SetupError(
@@ -47,5 +47,7 @@ def assemble(
     if faults := [f"{plan}: {fault}" for fault in plan_faults(network)]:
         raise SetupError("\n".join(faults))
     write_toml(output, network)
-    screen().print(f"{output}: {len(network.members)} members, {len(network.institutions)} institutions")
-    screen().print(f"network id {network.id.hex()}")
+    make_console().print(
+        f"{output}: {len(network.members)} members, {len(network.institutions)} institutions"
+    )
+    make_console().print(f"network id {network.id.hex()}")

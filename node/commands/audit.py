@@ -12,14 +12,22 @@ import typer
 from rich.console import Console
 from rich.table import Table
 
-from adapters.secret_files import passphrase_in
+from adapters.secret_files import read_secret
 from node.audit.audit import audit as audited
-from node.audit.keys import keys_in, no_keys, own_keys
+from node.audit.keys import load_audit_keys, load_own_keys, no_keys
 from node.audit.report import AuditFinding, AuditReport, RelationshipAudit
 from node.base.exit_codes import FOUND
-from node.commands.options import HERE, AsJson, Folder, PassphraseFile, print_json, screen, settings_in
-from node.commands.progress_bar import block_bar
-from node.network.loading import load_network
+from node.commands.options import (
+    HERE,
+    AsJson,
+    Folder,
+    PassphraseFile,
+    load_node_settings,
+    make_console,
+    print_json,
+)
+from node.commands.progress_bar import progress_bar
+from node.network.loader import load_network
 from node.network.network_file import Network
 from node.setup.node_folder import NETWORK_FILE, NODE_FILE
 from node.setup.settings import NodeSettings, SettingsError
@@ -63,23 +71,23 @@ def audit(
     """
     if without_keys and keys is not None:
         raise SettingsError("--keys and --without-keys cannot be used together")
-    settings = settings_in(folder) if (folder / NODE_FILE).exists() else None
+    settings = load_node_settings(folder) if (folder / NODE_FILE).exists() else None
     network = _network(folder, settings)
     path = archive or (settings.data_folder if settings is not None else folder) / STORE_FILE
     if keys is not None:
-        reads = keys_in(keys, passphrase_in(passphrase_file), network)
+        reads = load_audit_keys(keys, read_secret(passphrase_file), network)
     elif settings is not None and not without_keys:
-        reads = own_keys(settings, is_own=archive is None)
+        reads = load_own_keys(settings, is_own=archive is None)
     else:
         reads = no_keys()
     # What a replay logs, the node has logged when it was new.
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
-    with block_bar(shown=sys.stderr.isatty()) as watcher:
+    with progress_bar(shown=sys.stderr.isatty()) as watcher:
         found = asyncio.run(audited(path, network, reads, watcher))
     if as_json:
         print_json(found)
     else:
-        _print(screen(), network, found)
+        _print(make_console(), network, found)
     raise typer.Exit(FOUND if found.found else 0)
 
 

@@ -11,28 +11,36 @@ from typing import Annotated
 import structlog
 import typer
 
-from adapters.secret_files import passphrase_in
-from adapters.toml_text import toml_of
+from adapters.secret_files import read_secret
+from adapters.toml_text import parse_toml
 from node.audit.audit import audit
 from node.audit.keys import no_keys
 from node.audit.report import AuditReport
-from node.backup.restoring import bring_back, use_own_folders
-from node.backup.taking import Backup, read_list, take
-from node.backup.vault import Vault, VaultError, card_of, key_for
+from node.backup.create import BackupManifest, read_manifest, take_backup
+from node.backup.restore import restore_backup, use_own_folders
+from node.backup.vault import Vault, VaultError, decrypt_vault_key, read_vault_header
 from node.base.exit_codes import FOUND
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 from node.commands.market_clock import MarketClock
-from node.commands.options import HERE, AsJson, Folder, PassphraseFile, print_json, screen, settings_in
-from node.commands.progress_bar import block_bar
-from node.governance.key_grants import grantee_of_card
-from node.inspection.failed_backups import noting
+from node.commands.options import (
+    HERE,
+    AsJson,
+    Folder,
+    PassphraseFile,
+    load_node_settings,
+    make_console,
+    print_json,
+)
+from node.commands.progress_bar import progress_bar
+from node.governance.key_grants import load_grantee_keys
+from node.inspection.failed_backups import record_backup_failure
 from node.keys.grantee import load_grantee
-from node.network.loading import load_network
-from node.register.stored import stored_register
-from node.setup.data_folder import name_old_days
+from node.network.loader import load_network
+from node.register.replay import load_network_state
+from node.setup.data_folder import save_archive_folder
 from node.setup.node_folder import NETWORK_FILE
+from node.store.archived_days import ArchivedDayError
 from node.store.connections import connect
-from node.store.sealed_days import SealedDayError
 from node.store.store import STORE_FILE, read_store
 
 backup = typer.Typer(
@@ -56,7 +64,7 @@ ReaderKey = Annotated[
 ]
 
 
-class Listed(PrintedModel):
+class BackupListEntry(OutputModel):
     """One row of `backup list`. sequence: that of the last ledger block in the backup."""
 
     backup: str
@@ -66,7 +74,7 @@ class Listed(PrintedModel):
     files: int
 
 
-class Restored(PrintedModel):
+class BackupRestoreReport(OutputModel):
     """The result of `backup restore`.
 
     findings: from the ledger audit. changed: settings that were adjusted.
@@ -81,7 +89,7 @@ class Restored(PrintedModel):
 
 
 @backup.command("take")
-def take_one(
+def take_backup_command(
     target: Target,
     folder: Folder = HERE,
     *,
@@ -103,11 +111,12 @@ def take_one(
     It holds the settings, clients' files, keys and store of one moment. The directory grows by what is new
     since the last backup. Nobody but the reader can restore from it, so keep that key off this machine.
     """
-    card = grantee_of_card(reader).lasting if reader is not None else None
-    settings = settings_in(folder)
-    noted = noting(settings.data_folder) if keep is not None else nullcontext()  # as a timer takes them
-    with noted, block_bar(shown=sys.stderr.isatty(), what="bytes") as progress:
-        taken = take(settings, folder.absolute(), target, card, keep=keep, progress=progress)
+    card = load_grantee_keys(reader).lasting if reader is not None else None
+    settings = load_node_settings(folder)
+    # as a timer takes them
+    noted = record_backup_failure(settings.data_folder) if keep is not None else nullcontext()
+    with noted, progress_bar(shown=sys.stderr.isatty(), what="bytes") as progress:
+        taken = take_backup(settings, folder.absolute(), target, card, keep=keep, progress=progress)
     if as_json:
         print_json(taken)
         return
@@ -126,9 +135,9 @@ def list_all(
 ) -> None:
     """List the backups in a directory, the oldest first."""
     vault = _opened(target, key, passphrase_file)
-    lists = [(name, read_list(vault, name)) for name in vault.backups()]
+    lists = [(name, read_manifest(vault, name)) for name in vault.list_backups()]
     found = [
-        Listed(backup=name, at=one.at, sp=one.sp, sequence=one.sequence, files=len(one.files))
+        BackupListEntry(backup=name, at=one.at, sp=one.sp, sequence=one.sequence, files=len(one.files))
         for name, one in lists
     ]
     if as_json:
@@ -164,12 +173,12 @@ def restore(
     code 1: something is wrong with the ledger; use another backup.
     """
     vault = _opened(target, key, passphrase_file)
-    with block_bar(shown=sys.stderr.isatty(), what="files") as progress:
-        made = bring_back(vault, name, folder, progress)
+    with progress_bar(shown=sys.stderr.isatty(), what="files") as progress:
+        made = restore_backup(vault, name, folder, progress)
     changed = use_own_folders(folder)
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
     found = _audited(folder)
-    restored = Restored(
+    restored = BackupRestoreReport(
         backup=f"{made.at:%Y%m%dT%H%M%S%fZ}",
         folder=str(folder),
         sequence=made.sequence,
@@ -188,18 +197,18 @@ def _audited(folder: Path) -> AuditReport:
     """Audit the ledger of a node that was just restored. Raises StoreError."""
     store, network = folder / "data" / STORE_FILE, load_network(folder / NETWORK_FILE)
     with closing(connect(store)) as connection:
-        name_old_days(connection, settings_in(folder))
+        save_archive_folder(connection, load_node_settings(folder))
     try:
         return asyncio.run(audit(store, network, no_keys()))
-    except SealedDayError as error:
+    except ArchivedDayError as error:
         text = f"all is written to {folder}, and its ledger cannot be checked yet: {error}."
-        raise SealedDayError(f"{text} Then run `yakujo audit {folder}`") from error
+        raise ArchivedDayError(f"{text} Then run `yakujo audit {folder}`") from error
 
 
 def _next_steps(folder: Path) -> tuple[str, ...]:
     """Return the steps that bring the node up to date; a sole member has nobody to fetch from."""
     with closing(read_store(folder / "data" / STORE_FILE)) as connection:
-        members = stored_register(connection, load_network(folder / NETWORK_FILE)).now.members
+        members = load_network_state(connection, load_network(folder / NETWORK_FILE)).now.members
     if len(members) > 1:
         return (f"yakujo restore {folder}    fetches what came after the backup", f"yakujo run {folder}")
     return (
@@ -209,28 +218,28 @@ def _next_steps(folder: Path) -> tuple[str, ...]:
     )
 
 
-def _print(restored: Restored, steps: tuple[str, ...]) -> None:
+def _print(restored: BackupRestoreReport, steps: tuple[str, ...]) -> None:
     print(f"{restored.folder}: as of {restored.backup}, the ledger up to block {restored.sequence:,}")
     for change in restored.changed:
         print(change)
     for finding in restored.findings:
-        screen().print(f"! {finding}", style="bold red")
+        make_console().print(f"! {finding}", style="bold red")
     if not restored.findings:
         print("Its ledger is what the members have signed. Next, where its old folder is out of use:")
         for step in steps:
             print(f"  {step}")
 
 
-def _clock_of(vault: Vault, made: Backup) -> MarketClock:
+def _clock_of(vault: Vault, made: BackupManifest) -> MarketClock:
     """Return the market clock from the backup's network file; UTC if the backup lacks that file."""
     pieces = next((file.pieces for file in made.files if file.path == NETWORK_FILE), ())
-    network = toml_of(b"".join(map(vault.get, pieces)))
+    network = parse_toml(b"".join(map(vault.get, pieces)))
     return MarketClock(network.get("time_zone", "UTC"))
 
 
 def _opened(target: Path, key: Path, passphrase_file: Path | None) -> Vault:
-    card = card_of(target)
+    card = read_vault_header(target)
     if card is None:
         raise VaultError(f"{target} holds no backups: name the directory that `yakujo backup take` wrote to")
-    reader = load_grantee(key, passphrase_in(passphrase_file))
-    return Vault(target, key_for(card, reader.encryption.private))
+    reader = load_grantee(key, read_secret(passphrase_file))
+    return Vault(target, decrypt_vault_key(card, reader.encryption.private))

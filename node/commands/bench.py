@@ -11,14 +11,14 @@ from pydantic import BaseModel
 
 from node.base.exit_codes import FOUND
 from node.base.logs import LogLevel, configure_logging
-from node.commands.options import AsJson, print_json, screen
+from node.commands.options import AsJson, make_console, print_json
 from node.setup.settings import SettingsError
 
 MEMBERS = (1, 3)
 SOAK_TABLE = Path("yakujo-soak.csv")
 
 
-class Subject(StrEnum):
+class BenchSubject(StrEnum):
     """The component that `yakujo bench` measures."""
 
     NODE = "node"
@@ -35,7 +35,7 @@ class Subject(StrEnum):
 
 
 Measured = Annotated[
-    Subject,
+    BenchSubject,
     typer.Argument(
         metavar="WHAT",  # with all its values, a longer name would not fit into a window
         help="The whole node, or only its ledger, matching, diagnosis, API, page, processes, or reading.",
@@ -157,7 +157,7 @@ Quick = Annotated[
 
 
 def bench(
-    subject: Measured = Subject.NODE,
+    subject: Measured = BenchSubject.NODE,
     *,
     messages: Messages = None,
     pairs: Pairs = None,
@@ -208,38 +208,38 @@ def bench(
 _IN_TURNS: Final = {"beside", "older", "processes"}  # have two nodes take turns
 _FIELDS: Final = {"directory": "folder", "trades": "trades_per_second"}
 _NETWORK: Final = "a node and its ledger: for other subjects no network is started, or always the same"
-_WHOLE: Final = {Subject.NODE, Subject.PROCESSES}
-_TAKEN_BY: Final[dict[str, tuple[set[Subject], str]]] = {
+_WHOLE: Final = {BenchSubject.NODE, BenchSubject.PROCESSES}
+_TAKEN_BY: Final[dict[str, tuple[set[BenchSubject], str]]] = {
     "messages": (_WHOLE, "a whole node: its parts are measured with fixed sizes"),
-    "members": ({Subject.NODE, Subject.LEDGER}, _NETWORK),
+    "members": ({BenchSubject.NODE, BenchSubject.LEDGER}, _NETWORK),
     "directory": (
         {
-            Subject.NODE,
-            Subject.LEDGER,
-            Subject.MATCHING,
-            Subject.FILES,
-            Subject.API,
-            Subject.PAGE,
-            Subject.PROCESSES,
-            Subject.SOAK,
+            BenchSubject.NODE,
+            BenchSubject.LEDGER,
+            BenchSubject.MATCHING,
+            BenchSubject.FILES,
+            BenchSubject.API,
+            BenchSubject.PAGE,
+            BenchSubject.PROCESSES,
+            BenchSubject.SOAK,
         },
         "what writes files: a node, its ledger, matching, files, API, page and a soak",
     ),
-    "older": ({Subject.NODE, Subject.PAGE}, "a whole node and the page"),
+    "older": ({BenchSubject.NODE, BenchSubject.PAGE}, "a whole node and the page"),
     "funds": (_WHOLE, "a whole node"),
-    "beside": ({Subject.NODE}, "a whole node"),
-    "processes": (_WHOLE | {Subject.PAGE}, "a whole node and the page"),
-    "pairs": ({Subject.DIAGNOSIS}, "the diagnosis"),
-    "seed": ({Subject.DIAGNOSIS, Subject.SOAK}, "the diagnosis and a soak"),
-    "schemas": ({Subject.SWIFT}, "SWIFT: nothing else is held against them"),
-    "minutes": ({Subject.SOAK}, "a soak"),
-    "trades": ({Subject.SOAK}, "a soak"),
-    "table": ({Subject.SOAK}, "a soak"),
+    "beside": ({BenchSubject.NODE}, "a whole node"),
+    "processes": (_WHOLE | {BenchSubject.PAGE}, "a whole node and the page"),
+    "pairs": ({BenchSubject.DIAGNOSIS}, "the diagnosis"),
+    "seed": ({BenchSubject.DIAGNOSIS, BenchSubject.SOAK}, "the diagnosis and a soak"),
+    "schemas": ({BenchSubject.SWIFT}, "SWIFT: nothing else is held against them"),
+    "minutes": ({BenchSubject.SOAK}, "a soak"),
+    "trades": ({BenchSubject.SOAK}, "a soak"),
+    "table": ({BenchSubject.SOAK}, "a soak"),
 }
 """For each option, the subjects that accept it and their description in the error message."""
 
 
-def _check(subject: Subject, given: Mapping[str, Any]) -> None:
+def _check(subject: BenchSubject, given: Mapping[str, Any]) -> None:
     """Raise SettingsError where an option does not fit what is measured."""
     if given.get("members", MEMBERS[0]) not in MEMBERS:
         raise SettingsError("--members is 1 or 3")
@@ -247,30 +247,34 @@ def _check(subject: Subject, given: Mapping[str, Any]) -> None:
         subjects, words = _TAKEN_BY[name]
         if subject not in subjects:
             raise SettingsError(f"--{name} is for {words}")
-    if subject is Subject.NODE and "members" in given and not _IN_TURNS.isdisjoint(given):
+    if subject is BenchSubject.NODE and "members" in given and not _IN_TURNS.isdisjoint(given):
         raise SettingsError(
             "--members does not go with --beside, --older and --processes: each node has a network of its own"
         )
 
 
-def _measure(subject: Subject, runs: int, asked: dict[str, Any], *, as_json: bool) -> None:
+def _measure(subject: BenchSubject, runs: int, asked: dict[str, Any], *, as_json: bool) -> None:
     from node.trials import bench as measurement  # noqa: PLC0415 - what it imports takes a while and serves it alone
 
     configure_logging(level=LogLevel.WARNING)  # to standard error: the report alone is printed
-    kinds: dict[Subject, tuple[type[BaseModel], Callable[..., Any], dict[str, Any]]] = {
-        Subject.NODE: (measurement.BenchOptions, measurement.run_bench, {"runs": runs}),
-        Subject.LEDGER: (measurement.LedgerOptions, measurement.run_ledger_bench, {"rounds": runs}),
-        Subject.MATCHING: (measurement.MatchingOptions, measurement.run_matching_bench, {}),
-        Subject.DIAGNOSIS: (measurement.DiagnosisOptions, measurement.run_diagnosis_bench, {}),
-        Subject.FIX: (measurement.FixOptions, measurement.run_fix_bench, {"rounds": runs}),
-        Subject.SWIFT: (measurement.SwiftOptions, measurement.run_swift_bench, {"rounds": runs}),
-        Subject.FILES: (measurement.FilesOptions, measurement.run_files_bench, {"runs": runs}),
-        Subject.API: (measurement.ApiOptions, measurement.run_api_bench, {"runs": runs}),
-        Subject.PAGE: (measurement.PageOptions, measurement.run_page_bench, {"runs": runs}),
-        Subject.PROCESSES: (measurement.ProcessesOptions, measurement.run_processes_bench, {"runs": runs}),
-        Subject.SOAK: (measurement.SoakOptions, measurement.run_soak, {"table": SOAK_TABLE}),
+    kinds: dict[BenchSubject, tuple[type[BaseModel], Callable[..., Any], dict[str, Any]]] = {
+        BenchSubject.NODE: (measurement.BenchOptions, measurement.run_bench, {"runs": runs}),
+        BenchSubject.LEDGER: (measurement.LedgerOptions, measurement.run_ledger_bench, {"rounds": runs}),
+        BenchSubject.MATCHING: (measurement.MatchingOptions, measurement.run_matching_bench, {}),
+        BenchSubject.DIAGNOSIS: (measurement.DiagnosisOptions, measurement.run_diagnosis_bench, {}),
+        BenchSubject.FIX: (measurement.FixBenchOptions, measurement.run_fix_bench, {"rounds": runs}),
+        BenchSubject.SWIFT: (measurement.SwiftOptions, measurement.run_swift_bench, {"rounds": runs}),
+        BenchSubject.FILES: (measurement.FilesOptions, measurement.run_files_bench, {"runs": runs}),
+        BenchSubject.API: (measurement.ApiBenchOptions, measurement.run_api_bench, {"runs": runs}),
+        BenchSubject.PAGE: (measurement.PageBenchOptions, measurement.run_page_bench, {"runs": runs}),
+        BenchSubject.PROCESSES: (
+            measurement.ProcessesOptions,
+            measurement.run_processes_bench,
+            {"runs": runs},
+        ),
+        BenchSubject.SOAK: (measurement.SoakOptions, measurement.run_soak, {"table": SOAK_TABLE}),
     }
-    if subject is Subject.NODE and not _IN_TURNS.isdisjoint(asked):
+    if subject is BenchSubject.NODE and not _IN_TURNS.isdisjoint(asked):
         kinds[subject] = (measurement.BesideOptions, measurement.run_beside, {"runs": runs})
     found: (
         measurement.BenchReport
@@ -278,11 +282,11 @@ def _measure(subject: Subject, runs: int, asked: dict[str, Any], *, as_json: boo
         | measurement.LedgerReport
         | measurement.MatchingReport
         | measurement.DiagnosisReport
-        | measurement.FixReport
+        | measurement.FixBenchReport
         | measurement.SwiftReport
         | measurement.FilesReport
-        | measurement.ApiReport
-        | measurement.PageReport
+        | measurement.ApiBenchReport
+        | measurement.PageBenchReport
         | measurement.ProcessesReport
         | measurement.SoakReport
     )
@@ -294,8 +298,8 @@ def _measure(subject: Subject, runs: int, asked: dict[str, Any], *, as_json: boo
     if as_json:
         print_json(found)
     else:
-        measurement.print_found(found, screen())
-    if isinstance(found, measurement.SoakReport) and not (found.is_sound or asked["quick"]):
+        measurement.print_any_report(found, make_console())
+    if isinstance(found, measurement.SoakReport) and not (found.has_passed or asked["quick"]):
         raise typer.Exit(FOUND)
 
 

@@ -5,7 +5,7 @@ from typing import Annotated
 
 import typer
 
-from node.rules.calendar_draft import as_toml, seeded
+from node.rules.calendar_draft import draft_calendar, format_calendar
 
 calendar = typer.Typer(
     name="calendar",
@@ -43,7 +43,7 @@ def make(
     Public holidays come from libraries (the extra yakujo[calendars]). The result is a draft: compare it with
     the published calendar. A running node never uses the libraries.
     """
-    text = as_toml(seeded(name, first, last))
+    text = format_calendar(draft_calendar(name, first, last))
     if output is None:
         typer.echo(text, nl=False)
     else:

@@ -5,10 +5,10 @@ from typing import Annotated
 import typer
 
 from node.base.exit_codes import FOUND
-from node.commands.options import HERE, PATIENCE, Folder, NoWait, Wait, screen, settings_in
+from node.commands.options import HERE, PATIENCE, Folder, NoWait, Wait, load_node_settings, make_console
 from node.governance.act_submission import submit_entries
-from node.governance.custodian_notes import heard_by_telephone
-from node.inspection.view import reading
+from node.governance.custodian_notes import build_phone_cancellation
+from node.inspection.store_reader import open_reader
 
 
 def cancelled(
@@ -35,10 +35,10 @@ def cancelled(
 
     The institution's other SPs are informed too. The replacement instruction is then sent.
     """
-    settings = settings_in(folder)
-    with reading(settings) as view:
-        entries = heard_by_telephone(view, reference, person)
+    settings = load_node_settings(folder)
+    with open_reader(settings) as view:
+        entries = build_phone_cancellation(view, reference, person)
     landed = submit_entries(settings, entries, 0 if no_wait else wait)
     where = "on the ledger" if landed else "in the outbox, not on the ledger yet"
-    screen().print(f"{reference} is cancelled, says {person}: {where}")
+    make_console().print(f"{reference} is cancelled, says {person}: {where}")
     raise typer.Exit(0 if landed or no_wait else FOUND)

@@ -6,7 +6,8 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from adapters.secret_files import passphrase_in
+from adapters.secret_files import read_secret
+from node.commands.governance_submit import submit_and_exit
 from node.commands.options import (
     HERE,
     PATIENCE,
@@ -16,24 +17,23 @@ from node.commands.options import (
     Output,
     PassphraseFile,
     Wait,
+    load_lenient_settings,
+    load_node_settings,
+    make_console,
     print_json,
-    readable_settings,
-    screen,
-    settings_in,
 )
-from node.commands.plain_table import print_whole
-from node.commands.stated import write_and_tell
-from node.commands.told import submit_and_tell
-from node.governance.decisions import Decisions, DecisionShown, decisions_of, proposal_of
-from node.governance.documents import agreed_document
-from node.governance.statements import as_said_by, taking_back
-from node.inspection.view import reading
-from node.keys.identity import Identity, load_identity
-from node.network.act import Act, Agreement, Joint, Withdraw
-from node.network.act_words import briefly, short_contract
-from node.register.proposals import State
-from node.register.register import Register
-from node.register.stored import stored_register
+from node.commands.plain_table import print_wide_table
+from node.commands.statement_files import save_statement
+from node.governance.decisions import DecisionReport, ProposalInfo, find_proposal, read_decisions
+from node.governance.documents import read_proposed_document
+from node.governance.statements import countersign, sign_withdrawal
+from node.inspection.store_reader import open_reader
+from node.keys.identity import InstitutionIdentity, load_identity
+from node.network.act import DocumentAgreement, GovernanceAct, JointStatement, WithdrawVote
+from node.network.act_descriptions import short_contract, shorten_description
+from node.register.proposals import ProposalState
+from node.register.replay import load_network_state
+from node.register.state import NetworkState
 from node.setup.cards import SetupError
 
 SHORT_DIGITS = 12
@@ -65,12 +65,12 @@ def decisions(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     many members must vote for each kind of decision, the network's deadlines and its markets. It shows the
     ledger as far as this node has applied it. `yakujo prove decision:ID` exports the proofs.
     """
-    with reading(readable_settings(folder)) as view:
-        found = decisions_of(view)
+    with open_reader(load_lenient_settings(folder)) as view:
+        found = read_decisions(view)
     if as_json:
         print_json(found)
     else:
-        show(found, screen())
+        print_decisions(found, make_console())
 
 
 def approve(
@@ -89,27 +89,27 @@ def approve(
     Read the proposal first with `yakujo decisions`, and the document that it names with `yakujo document`.
     Exit code 1: the approval does not count, or is not on the ledger yet.
     """
-    settings = settings_in(folder)
-    with reading(settings) as view:
-        register = stored_register(view.connection, view.network)
-        proposal = proposal_of(register, name, pending=True)
-    if isinstance(proposal.act, Joint) != (identity is not None):
+    settings = load_node_settings(folder)
+    with open_reader(settings) as view:
+        register = load_network_state(view.connection, view.network)
+        proposal = find_proposal(register, name, pending=True)
+    if isinstance(proposal.act, JointStatement) != (identity is not None):
         who = (
             "its two institutions to approve: give --identity"
             if identity is None
             else "members to approve: leave out --identity"
         )
         raise SetupError(f"{proposal.id[:SHORT_DIGITS]} is for {who}")
-    if identity is not None and isinstance(proposal.act, Joint):
-        if isinstance(proposal.act, Agreement):
-            with reading(settings) as view:
-                agreed_document(view, proposal.act)
-        own = load_identity(identity, passphrase_in(passphrase_file))
+    if identity is not None and isinstance(proposal.act, JointStatement):
+        if isinstance(proposal.act, DocumentAgreement):
+            with open_reader(settings) as view:
+                read_proposed_document(view, proposal.act)
+        own = load_identity(identity, read_secret(passphrase_file))
         number = _next_number(register, own)
-        write_and_tell(as_said_by(own, proposal.act, view.network, number), output)
+        save_statement(countersign(own, proposal.act, view.network, number), output)
         return
-    act: Act = proposal.act  # type: ignore[assignment] # the register holds acts of the union alone
-    submit_and_tell(settings, act, 0 if no_wait else wait, as_json=as_json)
+    act: GovernanceAct = proposal.act  # type: ignore[assignment] # the register holds acts of the union alone
+    submit_and_exit(settings, act, 0 if no_wait else wait, as_json=as_json)
 
 
 def withdraw(
@@ -124,30 +124,30 @@ def withdraw(
     as_json: AsJson = False,
 ) -> None:
     """Withdraw the vote of this member, or with --identity of an institution, from a pending proposal."""
-    settings = settings_in(folder)
-    with reading(settings) as view:
-        register = stored_register(view.connection, view.network)
-        proposal = proposal_of(register, name, pending=True)
+    settings = load_node_settings(folder)
+    with open_reader(settings) as view:
+        register = load_network_state(view.connection, view.network)
+        proposal = find_proposal(register, name, pending=True)
     if identity is not None:
-        own = load_identity(identity, passphrase_in(passphrase_file))
-        write_and_tell(taking_back(own, proposal.id, view.network, _next_number(register, own)), output)
+        own = load_identity(identity, read_secret(passphrase_file))
+        save_statement(sign_withdrawal(own, proposal.id, view.network, _next_number(register, own)), output)
         return
-    submit_and_tell(settings, Withdraw(proposal=proposal.id), 0 if no_wait else wait, as_json=as_json)
+    submit_and_exit(settings, WithdrawVote(proposal=proposal.id), 0 if no_wait else wait, as_json=as_json)
 
 
-def _next_number(register: Register, identity: Identity) -> int:
+def _next_number(register: NetworkState, identity: InstitutionIdentity) -> int:
     return register.next_number(identity.lei)
 
 
-def show(found: Decisions, console: Console) -> None:
+def print_decisions(found: DecisionReport, console: Console) -> None:
     """Print the proposals, matching versions, quorums, deadlines and markets as text."""
     names, rows = ("id", "what", "said by", "state", "holds from"), []
     for one in found.decisions:
         said = ", ".join(f"{word.by} at {word.position}" for word in one.said) or "-"
         since = str(one.effective_from) if one.effective_from is not None else "-"
-        rows.append((one.id[:SHORT_DIGITS], briefly(one.act), said, _state(one), since))
+        rows.append((one.id[:SHORT_DIGITS], shorten_description(one.act), said, _state(one), since))
     if rows:  # fingerprints stand whole, also in a narrow window: people compare them before they vote
-        print_whole(console, names, rows, words=len(names), again=1)
+        print_wide_table(console, names, rows, words=len(names), again=1)
     for choice in found.contracts:
         contract = (
             short_contract(choice.contract) if choice.contract is not None else "no matching version: stopped"
@@ -163,7 +163,7 @@ def show(found: Decisions, console: Console) -> None:
         console.print(market, soft_wrap=True)
 
 
-def _state(one: DecisionShown) -> str:
-    if one.state is State.PENDING:
+def _state(one: ProposalInfo) -> str:
+    if one.state is ProposalState.PENDING:
         return f"pending: {len(one.said)} of {one.needed}"
     return f"{one.state.value} at {one.ended}"

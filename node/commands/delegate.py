@@ -6,7 +6,7 @@ from typing import Annotated
 
 import typer
 
-from adapters.secret_files import passphrase_in
+from adapters.secret_files import read_secret
 from node.commands.options import (
     IdentityFolder,
     NetworkFile,
@@ -14,13 +14,13 @@ from node.commands.options import (
     Output,
     PassphraseFile,
     Until,
-    screen,
+    make_console,
 )
-from node.commands.stated import write_and_tell
-from node.governance.statements import delegation_statement, revocation
-from node.keys.identity import Identity, load_identity
-from node.network.loading import load_network
-from node.setup.cards import SetupError, load_card, sign_card, sp_name
+from node.commands.statement_files import save_statement
+from node.governance.statements import sign_delegation, sign_revocation
+from node.keys.identity import InstitutionIdentity, load_identity
+from node.network.loader import load_network
+from node.setup.cards import SetupError, load_card, sign_card, validate_sp_name
 from node.setup.node_folder import write_toml
 
 
@@ -62,13 +62,13 @@ def delegate(
     card and writes it again, for `yakujo assemble`. With --network it writes a statement, for `yakujo
     submit`.
     """
-    own = load_identity(identity, passphrase_in(passphrase_file))
+    own = load_identity(identity, read_secret(passphrase_file))
     last = until.date() if until else None
     if founding is not None and network is None and number is None:
         _sign(card, founding, own, last)
     elif network is not None and number is not None and founding is None:
-        statement = delegation_statement(own, load_card(card), load_network(network), number, last)
-        write_and_tell(statement, output)
+        statement = sign_delegation(own, load_card(card), load_network(network), number, last)
+        save_statement(statement, output)
         _tell_keys(card, own)
     else:
         raise SetupError("give either --founding NAME, or --network FILE with --number N")
@@ -88,19 +88,19 @@ def revoke(
     `yakujo submit` puts it on the ledger. From that entry on the SP cannot send messages for the institution
     and gets no new keys to read with. It keeps what it could read before.
     """
-    own = load_identity(identity, passphrase_in(passphrase_file))
-    write_and_tell(revocation(own, sp_name(sp), load_network(network), number), output)
+    own = load_identity(identity, read_secret(passphrase_file))
+    save_statement(sign_revocation(own, validate_sp_name(sp), load_network(network), number), output)
 
 
-def _sign(path: Path, name: str, identity: Identity, until: date | None) -> None:
+def _sign(path: Path, name: str, identity: InstitutionIdentity, until: date | None) -> None:
     signed = sign_card(load_card(path), name, identity, until)
     write_toml(path, signed)
-    screen().print(f"Signed {path}: {identity.lei} lets {signed.member.sp} act for it in {name}.")
+    make_console().print(f"Signed {path}: {identity.lei} lets {signed.member.sp} act for it in {name}.")
     _tell_keys(path, identity)
 
 
-def _tell_keys(path: Path, identity: Identity) -> None:
+def _tell_keys(path: Path, identity: InstitutionIdentity) -> None:
     """Print the fingerprints to compare before the file is passed on."""
     card = load_card(path)
-    keys = card.fingerprint_of(identity.lei)
-    screen().print(f"The keys of {card.member.sp} for {identity.lei}: {keys}")
+    keys = card.delegation_fingerprint(identity.lei)
+    make_console().print(f"The keys of {card.member.sp} for {identity.lei}: {keys}")

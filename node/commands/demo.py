@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from node.base.exit_codes import FOUND
-from node.commands.options import AsJson, print_json, screen
+from node.commands.options import AsJson, make_console, print_json
 from node.setup.cards import SetupError
 
 
@@ -37,12 +37,12 @@ def demo(
         if as_json:
             print_json(report)
         else:
-            (stage.show_details if details else stage.show)(report, screen(markup=True))
+            (stage.print_details if details else stage.print_summary)(report, make_console(markup=True))
 
-    def tell_pages(report: stage.DemoReport, providers: Sequence[stage.Provider]) -> None:
+    def tell_pages(report: stage.DemoReport, providers: Sequence[stage.DemoProvider]) -> None:
         tell(report)
         if not as_json:
-            stage.show_pages(providers, screen(markup=True))
+            stage.print_sign_in_links(providers, make_console(markup=True))
 
     options = stage.DemoOptions(blocks=blocks, seed=seed, folder=keep, quiet=as_json, pages=stay)
     try:

@@ -7,13 +7,13 @@ from typing import Annotated
 import typer
 
 from node.base.private_file import write_private
-from node.commands.options import HERE, Folder, screen, settings_in
-from node.governance.decisions import proposal_of
-from node.governance.documents import agreed_document, as_text
+from node.commands.options import HERE, Folder, load_node_settings, make_console
+from node.governance.decisions import find_proposal
+from node.governance.documents import format_document, read_proposed_document
 from node.governance.statements import write_opening
-from node.inspection.view import reading
-from node.network.act import Agreement
-from node.register.stored import stored_register
+from node.inspection.store_reader import open_reader
+from node.network.act import DocumentAgreement
+from node.register.replay import load_network_state
 from node.setup.cards import SetupError
 
 
@@ -49,19 +49,19 @@ def document(
     key. Whoever has that file can compute the id that the ledger shows: SHA-256 over network, sides, kind,
     text and key.
     """
-    with reading(settings_in(folder)) as view:
-        act = proposal_of(stored_register(view.connection, view.network), name).act
-        if not isinstance(act, Agreement):
+    with open_reader(load_node_settings(folder)) as view:
+        act = find_proposal(load_network_state(view.connection, view.network), name).act
+        if not isinstance(act, DocumentAgreement):
             raise SetupError("members vote on this in the open, without a document: see `yakujo decisions`")
-        found = agreed_document(view, act)
+        found = read_proposed_document(view, act)
     if opening is not None:
         write_opening(opening, found)
-        screen().print(f"{opening}: the document and its key", soft_wrap=True)
+        make_console().print(f"{opening}: the document and its key", soft_wrap=True)
     if output is not None:
-        write_private(output, as_text(found))
-        screen().print(f"{output}: the document", soft_wrap=True)
+        write_private(output, format_document(found))
+        make_console().print(f"{output}: the document", soft_wrap=True)
     if opening is None and output is None:
-        sys.stdout.write(_printable(as_text(found)))
+        sys.stdout.write(_printable(format_document(found)))
 
 
 def _printable(text: bytes) -> str:

@@ -1,6 +1,6 @@
 """`yakujo downgrade`: convert the store for an earlier release."""
 
-from node.commands.options import HERE, Folder, own_settings_in, screen
+from node.commands.options import HERE, Folder, load_owner_settings, make_console
 from node.recovery.downgrade import downgrade as downgraded
 
 
@@ -11,6 +11,6 @@ def downgrade(folder: Folder = HERE) -> None:
     to be published, answers. It moves the store into a folder next to the new one. Then run `yakujo restore`
     and `yakujo run` of the earlier release: it fetches the ledger from the other members.
     """
-    aside = downgraded(own_settings_in(folder).data_folder)
-    screen().print(f"The store of this release is in {aside}.", soft_wrap=True)
-    screen().print("Next: `yakujo restore` and `yakujo run` of the earlier release.")
+    aside = downgraded(load_owner_settings(folder).data_folder)
+    make_console().print(f"The store of this release is in {aside}.", soft_wrap=True)
+    make_console().print("Next: `yakujo restore` and `yakujo run` of the earlier release.")

@@ -8,7 +8,7 @@ import typer
 from rich.table import Table
 
 from node.base.exit_codes import FOUND
-from node.commands.options import AsJson, print_json, screen
+from node.commands.options import AsJson, make_console, print_json
 from node.setup.cards import SetupError
 
 if TYPE_CHECKING:
@@ -94,7 +94,7 @@ def _end(reports: "Sequence[DrillReport]") -> NoReturn:
 
 
 def _say(line: str) -> None:
-    screen().print(line)
+    make_console().print(line)
 
 
 def _quiet(_: str) -> None:
@@ -121,4 +121,4 @@ def _print_drills(drills: "Mapping[str, Drill]") -> None:
     for name, one in drills.items():
         seconds = f"{one.seconds:g}" if one.seconds else "-"
         table.add_row(name, one.brings, seconds, f"{one.count} {one.counts}" if one.count else "-")
-    screen().print(table)
+    make_console().print(table)

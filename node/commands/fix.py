@@ -8,23 +8,23 @@ from typing import Annotated
 import typer
 
 from node.base.exit_codes import FOUND
-from node.base.private_file import named, write_private
-from node.clients.canonical_client import client_of
+from node.base.private_file import name_file_in_errors, write_private
+from node.clients.canonical_client import build_client
+from node.commands.fix_learn_output import print_log_analysis
 from node.commands.fix_sessions import SESSION_COMMANDS
-from node.commands.learned_screen import print_learned
 from node.commands.market_clock import MarketClock
-from node.commands.options import HERE, AsJson, Folder, print_json, screen, settings_in
-from node.fix.clients import fix_client
-from node.fix.data_dictionary import data_dictionaries
-from node.fix.engagement import engagement
-from node.fix.engagement_page import page_of
-from node.fix.learning import learned_from
-from node.fix.readable import lines
-from node.fix.session_log import Direction, LoggedMessage, Wanted, session_log
-from node.inspection.view import network_now, reading
+from node.commands.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.fix.clients import load_fix_client
+from node.fix.data_dictionary import build_data_dictionaries
+from node.fix.engagement import build_engagement
+from node.fix.engagement_page import render_engagement
+from node.fix.log_analysis import analyze_log
+from node.fix.readable import render_fields
+from node.fix.session_log import FixLogQuery, LoggedMessage, MessageDirection, query_session_log
+from node.inspection.store_reader import load_current_network, open_reader
 
 TIMES = ["%Y-%m-%d", "%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%d %H:%M:%S"]
-WAYS = {Direction.IN: "from", Direction.OUT: "to"}
+WAYS = {MessageDirection.IN: "from", MessageDirection.OUT: "to"}
 
 Client = Annotated[
     str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.", show_default=False)
@@ -64,7 +64,7 @@ def log(
     ] = None,
     reference: Annotated[str, typer.Option(help="Only messages in which some field has this value.")] = "",
     direction: Annotated[
-        Direction | None, typer.Option(help="Only messages from the client (in) or to it (out).")
+        MessageDirection | None, typer.Option(help="Only messages from the client (in) or to it (out).")
     ] = None,
     last: Annotated[int, typer.Option(min=1, max=1_000_000, help="How many messages to show.")] = 20,
     raw: Annotated[
@@ -76,18 +76,18 @@ def log(
 
     Passwords are never shown. Logons and heartbeats are not in the node's store.
     """
-    settings = settings_in(folder)
-    with reading(settings) as view:
+    settings = load_node_settings(folder)
+    with open_reader(settings) as view:
         clock = MarketClock(view.network.time_zone)
-        period = clock.meant(since), clock.meant(until)
-        wanted = Wanted(*period, tuple(kind or ()), reference, direction, last)
-        found = session_log(view, fix_client(settings, client), wanted)
+        period = clock.localize(since), clock.localize(until)
+        wanted = FixLogQuery(*period, tuple(kind or ()), reference, direction, last)
+        found = query_session_log(view, load_fix_client(settings, client), wanted)
     if as_json:
         print_json(found)
     elif not found:
-        screen().print("no messages")
+        make_console().print("no messages")
     elif not raw:
-        screen().print(f"times by the clock of {clock.time_zone}", style="dim")
+        make_console().print(f"times by the clock of {clock.time_zone}", style="dim")
     for message in () if as_json else found:
         _print(message, client, clock, raw=raw)
 
@@ -110,22 +110,22 @@ def spec(
 
     All of it follows from the client's file and mappings. Its figures are made up, and it has no passwords.
     """
-    settings = settings_in(folder)
-    speaking = fix_client(settings, client)
-    network = network_now(settings)
-    mapped = client_of(speaking.settings, network, settings.provider_bic)
-    rules = engagement(speaking, mapped, network, settings.sp)
+    settings = load_node_settings(folder)
+    speaking = load_fix_client(settings, client)
+    network = load_current_network(settings)
+    mapped = build_client(speaking.settings, network, settings.provider_bic)
+    rules = build_engagement(speaking, mapped, network, settings.sp)
     if as_json:
         print_json(rules)
     if output is None:
         if not as_json:
-            sys.stdout.write(page_of(rules, ()))
+            sys.stdout.write(render_engagement(rules, ()))
         return
-    files = data_dictionaries(speaking, rules)
-    files[f"{client}.md"] = page_of(rules, tuple(files)).encode()
+    files = build_data_dictionaries(speaking, rules)
+    files[f"{client}.md"] = render_engagement(rules, tuple(files)).encode()
     output.mkdir(parents=True, exist_ok=True)
     for name, content in files.items():
-        with named(output / name):
+        with name_file_in_errors(output / name):
             (output / name).write_bytes(content)
         if not as_json:
             print(output / name)
@@ -167,20 +167,22 @@ def learn(
     Each thing that was learned says how sure it is and where the log says it. Exit code 1: the node would
     reject some of the client's messages.
     """
-    found = learned_from(log, settings_in(node) if node is not None else None, sender, institution)
+    found = analyze_log(log, load_node_settings(node) if node is not None else None, sender, institution)
     if output is not None:
         write_private(output, found.file.encode())
     if as_json:
         print_json(found)
     else:
-        print_learned(screen(), found, is_written=output is not None)
+        print_log_analysis(make_console(), found, is_written=output is not None)
     raise typer.Exit(FOUND if found.refused else 0)
 
 
 def _print(message: LoggedMessage, client: str, clock: MarketClock, *, raw: bool) -> None:
     """Print one message: raw on one line, or as a heading and one line per field."""
-    console = screen()
-    told = ", waits for the client" if message.waits else clock.ready(message.queued, message.time)
+    console = make_console()
+    told = (
+        ", waits for the client" if message.waits else clock.format_ready_since(message.queued, message.time)
+    )
     if raw:
         console.print(f"{clock.at(message.time)} {message.direction.value} {message.raw}", soft_wrap=True)
         return
@@ -188,5 +190,5 @@ def _print(message: LoggedMessage, client: str, clock: MarketClock, *, raw: bool
     number = f", number {message.number}" if message.number is not None else ""
     head = f"{clock.at(message.time)} {WAYS[message.direction]} {client}: {name}{number} ({message.id}{told})"
     console.print(head, style="bold", soft_wrap=True)
-    for line in lines(message.message.fields):
+    for line in render_fields(message.message.fields):
         console.print(f"  {line}", soft_wrap=True)

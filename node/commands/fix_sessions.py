@@ -6,8 +6,8 @@ from typing import Annotated
 import typer
 
 from node.commands.options import HERE, AsJson, Folder
-from node.commands.reload import operated
-from node.daemon.operating import Order
+from node.commands.reload import run_operator_order
+from node.daemon.operator_commands import OperatorCommand
 
 Client = Annotated[
     str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.", show_default=False)
@@ -21,7 +21,7 @@ def reset(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> 
     the numbers restart with the next logon. A message that the client may not have received is sent again
     then, with PossResend (97).
     """
-    operated(folder, Order(word="reset", client=client), as_json=as_json)
+    run_operator_order(folder, OperatorCommand(word="reset", client=client), as_json=as_json)
 
 
 def resend(
@@ -38,7 +38,7 @@ def resend(
     They get new numbers, so that any engine accepts them, and PossResend (97). The node answers resend
     requests (35=2) of a client's engine without this command.
     """
-    operated(folder, Order(word="resend", client=client, number=number), as_json=as_json)
+    run_operator_order(folder, OperatorCommand(word="resend", client=client, number=number), as_json=as_json)
 
 
 def log_off(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
@@ -46,17 +46,17 @@ def log_off(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -
 
     Messages to the client wait.
     """
-    operated(folder, Order(word="log-off", client=client), as_json=as_json)
+    run_operator_order(folder, OperatorCommand(word="log-off", client=client), as_json=as_json)
 
 
 def log_on(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """Accept a client's logons again after `log-off`. If this node is the initiator, it connects."""
-    operated(folder, Order(word="log-on", client=client), as_json=as_json)
+    run_operator_order(folder, OperatorCommand(word="log-on", client=client), as_json=as_json)
 
 
-def ask(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+def send_test_request(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """Send a test request (35=1) and wait for the reply. Exit code 1: the client's engine does not answer."""
-    operated(folder, Order(word="test", client=client), as_json=as_json)
+    run_operator_order(folder, OperatorCommand(word="test", client=client), as_json=as_json)
 
 
 SESSION_COMMANDS: dict[str, Callable[..., None]] = {
@@ -64,5 +64,5 @@ SESSION_COMMANDS: dict[str, Callable[..., None]] = {
     "resend": resend,
     "log-off": log_off,
     "log-on": log_on,
-    "test": ask,
+    "test": send_test_request,
 }

@@ -5,13 +5,13 @@ from typing import Annotated
 
 import typer
 
-from adapters.secret_files import passphrase_in
-from node.commands.options import IdentityFolder, NetworkFile, Number, Output, PassphraseFile, screen
-from node.commands.stated import write_and_tell
-from node.governance.statements import new_identity
+from adapters.secret_files import read_secret
+from node.commands.options import IdentityFolder, NetworkFile, Number, Output, PassphraseFile, make_console
+from node.commands.statement_files import save_statement
+from node.governance.statements import sign_identity_change
 from node.keys.identity import CARD_FILE, create_identity, load_identity
-from node.network.act_words import fingerprint
-from node.network.loading import load_network
+from node.network.act_descriptions import fingerprint
+from node.network.loader import load_network
 
 
 def identity(
@@ -32,9 +32,11 @@ def identity(
     The identity stays with the institution, not with its SPs. It is not needed from day to day: keep it
     offline, and keep a copy. An existing identity is never overwritten.
     """
-    made = create_identity(folder, institution, passphrase_in(passphrase_file))
-    screen().print(f"Made the identity of {made.lei} in {folder}: {fingerprint(made.public_text)}")
-    screen().print(f"{folder / CARD_FILE} is its public part. {folder} itself stays with the institution.")
+    made = create_identity(folder, institution, read_secret(passphrase_file))
+    make_console().print(f"Made the identity of {made.lei} in {folder}: {fingerprint(made.public_text)}")
+    make_console().print(
+        f"{folder / CARD_FILE} is its public part. {folder} itself stays with the institution."
+    )
 
 
 def replace_identity(
@@ -55,6 +57,6 @@ def replace_identity(
     The old identity signs it. An institution that has lost the old identity must ask the members to found the
     network again. `yakujo submit` puts the statement on the ledger. Then destroy the old identity.
     """
-    old = load_identity(identity, passphrase_in(passphrase_file))
-    new = load_identity(successor, passphrase_in(successor_passphrase_file))
-    write_and_tell(new_identity(old, new, load_network(network), number), output)
+    old = load_identity(identity, read_secret(passphrase_file))
+    new = load_identity(successor, read_secret(successor_passphrase_file))
+    save_statement(sign_identity_change(old, new, load_network(network), number), output)

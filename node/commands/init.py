@@ -5,11 +5,11 @@ from typing import Annotated
 
 import typer
 
-from adapters.secret_files import passphrase_in
-from node.commands.options import screen
-from node.network.act_words import fingerprint
+from adapters.secret_files import read_secret
+from node.commands.options import make_console
+from node.network.act_descriptions import fingerprint
 from node.setup.cards import CARD_FILE, SetupError, make_member
-from node.setup.trial import FIRST_PORT, lay_out_examples, make_trial
+from node.setup.trial import FIRST_PORT, make_trial, write_example_files
 
 
 def init(
@@ -51,17 +51,17 @@ def init(
     Existing keys and settings are never overwritten.
     """
     if member:
-        card = make_member(folder, sp, institution or (), passphrase_in(passphrase_file), bic)
-        lay_out_examples(folder, sp)
-        screen().print(_MEMBER_NEXT.format(folder=folder, card=folder / CARD_FILE), soft_wrap=True)
-        screen().print(f"{sp} signs with the key {fingerprint(card.member.signing_key)}")
+        card = make_member(folder, sp, institution or (), read_secret(passphrase_file), bic)
+        write_example_files(folder, sp)
+        make_console().print(_MEMBER_NEXT.format(folder=folder, card=folder / CARD_FILE), soft_wrap=True)
+        make_console().print(f"{sp} signs with the key {fingerprint(card.member.signing_key)}")
         for lei in card.delegations:
-            screen().print(f"The keys of {sp} for {lei}: {card.fingerprint_of(lei)}")
+            make_console().print(f"The keys of {sp} for {lei}: {card.delegation_fingerprint(lei)}")
         return
     if institution or bic:
         raise SetupError("--institution and --bic need --member: a trial has its own institutions")
     make_trial(folder, sp, port, passphrase_file)
-    screen().print(_WHAT_NEXT.format(folder=folder), soft_wrap=True)
+    make_console().print(_WHAT_NEXT.format(folder=folder), soft_wrap=True)
 
 
 _MEMBER_NEXT = """\

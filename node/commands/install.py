@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 
-from node.setup.service import FOLDER, USER, make_alive, written_service
+from node.setup.service import FOLDER, USER, register_service, write_service_files
 from node.setup.settings import SettingsError
 
 SYSTEM = Path("/")
@@ -34,10 +34,10 @@ def install(
         raise SettingsError("to install a service takes root: use sudo, or write the files below --root")
     if is_system and shutil.which("systemctl") is None:
         raise SettingsError("there is no systemd on this machine: run `yakujo run` under what it has instead")
-    for path in written_service(root, folder.absolute(), user):
+    for path in write_service_files(root, folder.absolute(), user):
         print(f"written: {path}", file=sys.stderr)
     if is_system:
-        make_alive()
+        register_service()
     name = folder.absolute()
     print(f"Next: put the node's settings into {name}, owned by {user}, and run")
     print(f"  sudo -u {user} {Path(sys.prefix).resolve() / 'bin' / 'yakujo'} check {name}")

@@ -5,10 +5,10 @@ from typing import Annotated
 import typer
 
 from node.base.exit_codes import FOUND
-from node.commands.options import HERE, PATIENCE, Folder, NoWait, Wait, screen, settings_in
+from node.commands.options import HERE, PATIENCE, Folder, NoWait, Wait, load_node_settings, make_console
 from node.governance.act_submission import submit_entries
-from node.governance.custodian_notes import begins_or_ends
-from node.inspection.view import reading
+from node.governance.custodian_notes import build_instructing_switch
+from node.inspection.store_reader import open_reader
 
 
 def instructing(
@@ -30,12 +30,12 @@ def instructing(
     before go on as they began: their changes and cancellations still reach the custodian, so keep its file
     until they have settled. The first time, it begins by itself once a node has a custodian's file.
     """
-    settings = settings_in(folder)
-    with reading(settings) as view:
-        entry = begins_or_ends(view, institution, begins=begins)
+    settings = load_node_settings(folder)
+    with open_reader(settings) as view:
+        entry = build_instructing_switch(view, institution, begins=begins)
         name = view.name_of(institution)
     landed = submit_entries(settings, [entry], 0 if no_wait else wait)
     where = "on the ledger" if landed else "in the outbox, not on the ledger yet"
     what = "instructs custodians again" if begins else "no longer instructs custodians"
-    screen().print(f"{name} {what}, for what is agreed from now on: {where}")
+    make_console().print(f"{name} {what}, for what is agreed from now on: {where}")
     raise typer.Exit(0 if landed or no_wait else FOUND)

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 import typer
 
-from adapters.secret_files import passphrase_in
+from adapters.secret_files import read_secret
 from node.base.exit_codes import FOUND
 from node.commands.keys_api import api
 from node.commands.keys_own import add, key_list, protect, reader, renew
@@ -22,30 +22,30 @@ from node.commands.options import (
     Output,
     PassphraseFile,
     Wait,
-    screen,
-    settings_in,
+    load_node_settings,
+    make_console,
 )
-from node.commands.stated import write_and_tell
+from node.commands.statement_files import save_statement
 from node.governance.act_submission import submit_entries
 from node.governance.custodian_notes import instruction_grants
 from node.governance.key_grants import (
-    announcement,
-    deed_grants,
+    announce_day_keys,
+    build_grants,
+    build_retirements,
     document_grants,
-    grantee_of_card,
-    grantee_of_sp,
-    grants,
+    find_sp_keys,
+    load_grantee_keys,
     next_secrets,
-    retirements,
+    user_action_grants,
 )
-from node.governance.statements import destruction
-from node.inspection.view import reading
+from node.governance.statements import sign_day_destruction
+from node.inspection.store_reader import open_reader
 from node.keys.identity import load_identity
 from node.keys.keyring import KeyRing
 from node.ledger.entry import Entry
-from node.network.loading import load_network
-from node.setup.cards import SetupError, sp_name
-from node.setup.key_protection import protection
+from node.network.loader import load_network
+from node.setup.cards import SetupError, validate_sp_name
+from node.setup.key_protection import load_key_protection
 from node.setup.settings import NodeSettings
 
 DAY = ["%Y-%m-%d"]
@@ -100,20 +100,20 @@ def grant(
     grant includes the documents that the institution has agreed on with others, such as rules. A grant cannot
     be taken back.
     """
-    settings = settings_in(folder)
-    ring = KeyRing.load(settings.keys_folder, protection(settings))
-    with reading(settings) as view:
+    settings = load_node_settings(folder)
+    ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
+    with open_reader(settings) as view:
         if card is not None and sp is None:
-            later = grantee_of_card(card)
+            later = load_grantee_keys(card)
         elif sp is not None and card is None:
-            later = grantee_of_sp(view, institution, sp_name(sp))
+            later = find_sp_keys(view, institution, validate_sp_name(sp))
         else:
             raise SetupError("give --reader CARD or --sp SP")
         documents = document_grants(view, ring, institution, later.lasting, is_sp=sp is not None)
-        granted = grants(view, ring, institution, later.of_day, _date(first), _date(last))
+        granted = build_grants(view, ring, institution, later.of_day, _date(first), _date(last))
         following = next_secrets(view, ring, institution) if sp is not None else []
         days = (later.of_day, _date(first), _date(last))
-        done = deed_grants(view, institution, *days) if sp is not None else []
+        done = user_action_grants(view, institution, *days) if sp is not None else []
         told = instruction_grants(view, institution, later.of_day) if sp is not None else []
     what = f"documents granted: {len(documents)}; secrets granted" if documents else "secrets granted"
     # What custodians know comes first: with the rest of it the other SP begins to instruct.
@@ -141,10 +141,10 @@ def announce(
     Access that is granted to the key of a day ends when that day's key is destroyed. Access that is granted
     to the long-lived key does not. The node itself publishes the keys of coming days.
     """
-    settings = settings_in(folder)
-    ring = KeyRing.load(settings.keys_folder, protection(settings))
-    with reading(settings) as view:
-        entries = announcement(view, ring, institution, first.date(), last.date())
+    settings = load_node_settings(folder)
+    ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
+    with open_reader(settings) as view:
+        entries = announce_day_keys(view, ring, institution, first.date(), last.date())
     _submit(settings, entries, "announcements", 0 if no_wait else wait)
 
 
@@ -160,9 +160,9 @@ def rotate(
 
     Use it when somebody may know one of today's keys. Each relationship gets a new key with its next message.
     """
-    settings = settings_in(folder)
-    with reading(settings) as view:
-        entries = retirements(view, institution)
+    settings = load_node_settings(folder)
+    with open_reader(settings) as view:
+        entries = build_retirements(view, institution)
     _submit(settings, entries, "secrets retired", 0 if no_wait else wait)
 
 
@@ -182,8 +182,8 @@ def shred(
     hold. All proofs stay valid. The other party of a trade keeps its own keys until it makes the same
     statement.
     """
-    own = load_identity(identity, passphrase_in(passphrase_file))
-    write_and_tell(destruction(own, day.date(), load_network(network), number), output)
+    own = load_identity(identity, read_secret(passphrase_file))
+    save_statement(sign_day_destruction(own, day.date(), load_network(network), number), output)
 
 
 def _submit(
@@ -196,11 +196,11 @@ def _submit(
 ) -> None:
     """Queue entries and print whether they are on the ledger. count: the number to print, default all."""
     if not entries:
-        screen().print(f"{what}: none")
+        make_console().print(f"{what}: none")
         return
     landed = submit_entries(settings, entries, wait_seconds)
     where = "on the ledger" if landed else "in the outbox, not on the ledger yet"
-    screen().print(f"{what}: {len(entries) if count is None else count}, {where}")
+    make_console().print(f"{what}: {len(entries) if count is None else count}, {where}")
     raise typer.Exit(0 if landed or not wait_seconds else FOUND)
 
 

@@ -5,7 +5,7 @@ from typing import Annotated
 
 import typer
 
-from adapters.links.http.access import new_token, token_digest
+from adapters.links.http.access import generate_token, token_digest
 from node.base.private_file import write_private
 
 
@@ -24,6 +24,6 @@ def api(
     file in clients/: it does not reveal the token. A list there may hold several tokens while one replaces
     another.
     """
-    token = new_token()
+    token = generate_token()
     write_private(file, token.encode())
     typer.echo(f'token_sha256 = ["{token_digest(token)}"]')

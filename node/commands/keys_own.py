@@ -5,21 +5,37 @@ from typing import Annotated
 
 import typer
 
-from adapters.durable_files import put_in_place
-from adapters.secret_files import passphrase_in, secret_text_in
-from node.commands.options import HERE, AsJson, Folder, PassphraseFile, own_settings_in, print_json, screen
-from node.commands.plain_table import print_whole
-from node.inspection.key_view import KeyList, keys_of
-from node.inspection.view import reading
+from adapters.durable_files import replace_durably
+from adapters.secret_files import read_secret, read_secret_text
+from node.commands.options import (
+    HERE,
+    AsJson,
+    Folder,
+    PassphraseFile,
+    load_owner_settings,
+    make_console,
+    print_json,
+)
+from node.commands.plain_table import print_wide_table
+from node.inspection.key_list import KeyList, build_key_list
+from node.inspection.store_reader import open_reader
 from node.keys.errors import WrappingError
-from node.keys.files import KEY_FILE, NEXT_FOLDER, add_institution, create_keys, load_keys, next_key, rewrap
+from node.keys.files import (
+    KEY_FILE,
+    NEXT_FOLDER,
+    add_institution,
+    create_keys,
+    load_keys,
+    load_next_key,
+    rewrap,
+)
 from node.keys.grantee import CARD_FILE as READER_CARD_FILE
 from node.keys.grantee import create_grantee
-from node.keys.pkcs11 import TokenPlace, make_token_key
+from node.keys.pkcs11 import TokenLocation, make_token_key
 from node.keys.wrapping import Protection
-from node.network.act_words import fingerprint
-from node.setup.cards import CARD_FILE, Card, card_of, check_names, load_card
-from node.setup.key_protection import protection
+from node.network.act_descriptions import fingerprint
+from node.setup.cards import CARD_FILE, MemberCard, build_card, check_names, load_card
+from node.setup.key_protection import load_key_protection
 from node.setup.node_folder import NODE_FILE, write_toml
 from node.setup.settings import NodeSettings, SettingsError, load_settings
 
@@ -31,11 +47,11 @@ def key_list(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
 
     Keys are shown as fingerprints. Compare them with those that the members and institutions have received.
     """
-    settings = own_settings_in(folder)
-    wrapping = protection(settings)
+    settings = load_owner_settings(folder)
+    wrapping = load_key_protection(settings)
     keys = load_keys(settings.keys_folder, wrapping)
-    with reading(settings) as view:
-        found = keys_of(view, keys, next_key(settings.keys_folder, wrapping))
+    with open_reader(settings) as view:
+        found = build_key_list(view, keys, load_next_key(settings.keys_folder, wrapping))
     if as_json:
         print_json(found)
     else:
@@ -54,14 +70,14 @@ def add(
     Then restart the node so that it has the keys. After that the institution runs `yakujo delegate`, and any
     member runs `yakujo submit`.
     """
-    settings = own_settings_in(folder)
+    settings = load_owner_settings(folder)
     check_names(settings.sp, [institution])
-    keys = add_institution(settings.keys_folder, institution, protection(settings))
+    keys = add_institution(settings.keys_folder, institution, load_key_protection(settings))
     path = folder / CARD_FILE
     bic = load_card(path).member.bic if path.exists() else settings.provider_bic
-    card = card_of(settings.sp, keys, bic)
+    card = build_card(settings.sp, keys, bic)
     write_toml(path, card)
-    screen().print(f"{path}: keys for {institution}, {card.fingerprint_of(institution)}")
+    make_console().print(f"{path}: keys for {institution}, {card.delegation_fingerprint(institution)}")
 
 
 def renew(folder: Folder = HERE) -> None:
@@ -71,14 +87,14 @@ def renew(folder: Folder = HERE) -> None:
     of the members have run `yakujo replace-key`, and then with the new one. When you run this command again
     after a completed change, the new key takes the place of the old one.
     """
-    settings = own_settings_in(folder)
-    wrapping = protection(settings)
+    settings = load_owner_settings(folder)
+    wrapping = load_key_protection(settings)
     _promote(settings)
     made = create_keys(settings.keys_folder / NEXT_FOLDER, [], wrapping)
-    card = Card(member=card_of(settings.sp, made, settings.provider_bic).member, delegations={})
+    card = MemberCard(member=build_card(settings.sp, made, settings.provider_bic).member, delegations={})
     write_toml(folder / NEXT_CARD_FILE, card)
     key = fingerprint(card.member.signing_key)
-    screen().print(f"{folder / NEXT_CARD_FILE}: {settings.sp} will sign with the key {key}")
+    make_console().print(f"{folder / NEXT_CARD_FILE}: {settings.sp} will sign with the key {key}")
 
 
 def protect(
@@ -109,19 +125,21 @@ def protect(
     Stop the node and change passphrase_file or [token] in node.toml first. If the command is interrupted, run
     it again. Existing copies of the keys keep their old protection: make new copies and destroy the old ones.
     """
-    settings = own_settings_in(folder)
+    settings = load_owner_settings(folder)
     if old_settings is not None and not old_settings.is_file():
         raise SettingsError(
             f"there is no {old_settings}: name a copy of the old node.toml, beside the new one"
         )
-    old = protection(load_settings(old_settings)) if old_settings else passphrase_in(old_passphrase_file)
-    new = protection(settings)
+    old = (
+        load_key_protection(load_settings(old_settings)) if old_settings else read_secret(old_passphrase_file)
+    )
+    new = load_key_protection(settings)
     if make_key:
         make_token_key(_token_of(settings))
     for keys_folder in (settings.keys_folder, settings.keys_folder / NEXT_FOLDER):
         if (keys_folder / KEY_FILE).exists():
             _rewrap(keys_folder, old, new)
-    screen().print(f"The keys in {settings.keys_folder} are protected as {folder / NODE_FILE} says.")
+    make_console().print(f"The keys in {settings.keys_folder} are protected as {folder / NODE_FILE} says.")
 
 
 def _rewrap(folder: Path, old: Protection, new: Protection) -> None:
@@ -149,34 +167,34 @@ def reader(
     passphrase_file: PassphraseFile = None,
 ) -> None:
     """Make a key for an auditor or another later reader, and the card that `yakujo keys grant` needs."""
-    made = create_grantee(folder, name, passphrase_in(passphrase_file))
-    screen().print(
+    made = create_grantee(folder, name, read_secret(passphrase_file))
+    make_console().print(
         f"Made the key of {made.name} in {folder}: give {folder / READER_CARD_FILE} to the member"
         " that grants access."
     )
 
 
-def _token_of(settings: NodeSettings) -> TokenPlace:
+def _token_of(settings: NodeSettings) -> TokenLocation:
     token = settings.token
     if token is None:
         raise SettingsError("node.toml has no [token]: add it, or leave --make-token-key out")
-    return TokenPlace(token.module, token.token, token.key, secret_text_in(token.pin_file))
+    return TokenLocation(token.module, token.token, token.key, read_secret_text(token.pin_file))
 
 
 def _promote(settings: NodeSettings) -> None:
     """Replace the old signing key with the next one, if the members have accepted it."""
-    wrapping = protection(settings)
-    following = next_key(settings.keys_folder, wrapping)
+    wrapping = load_key_protection(settings)
+    following = load_next_key(settings.keys_folder, wrapping)
     if following is None:
         return
-    with reading(settings) as view:
-        found = keys_of(view, load_keys(settings.keys_folder, wrapping), following)
+    with open_reader(settings) as view:
+        found = build_key_list(view, load_keys(settings.keys_folder, wrapping), following)
     if any(one.in_use and one.is_next for one in found.signing):
-        put_in_place(settings.keys_folder / NEXT_FOLDER / KEY_FILE, settings.keys_folder / KEY_FILE)
+        replace_durably(settings.keys_folder / NEXT_FOLDER / KEY_FILE, settings.keys_folder / KEY_FILE)
 
 
 def _print(found: KeyList) -> None:
-    console = screen()
+    console = make_console()
     for one in found.signing:
         state = "in use" if one.in_use else "the members know another key"
         if one.is_next and not one.in_use:
@@ -193,7 +211,7 @@ def _print(found: KeyList) -> None:
         for own in found.institutions
     ]
     names = ("institution", "keys", "delegated", "days announced until", "name")
-    print_whole(console, names, rows, words=len(names), again=1)
+    print_wide_table(console, names, rows, words=len(names), again=1)
     console.print(f"{found.secrets} day secrets are held")
     for chain in found.chains:
         state = "read from the beginning" if chain.complete else "earlier days are not granted yet"

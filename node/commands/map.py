@@ -8,22 +8,27 @@ import typer
 from adapters.errors import YakujoError
 from canonical.message import Role
 from node.base.exit_codes import FOUND
-from node.commands.map_screen import (
+from node.commands.map_output import (
     print_difference,
     print_examples,
-    print_faults,
-    print_started,
-    print_tried,
+    print_mapping_findings,
+    print_mapping_trial,
+    print_new_mapping,
 )
-from node.commands.options import HERE, AsJson, print_json, readable_settings, screen
-from node.inspection.view import network_now
-from node.mappings.check import Fault, faults_in
-from node.mappings.chosen import NoMappingError, chosen, fitting, of_client
-from node.mappings.client_file import client_bytes
-from node.mappings.difference import difference, files_of
-from node.mappings.examples import examples_of, outcomes
-from node.mappings.start import message_name, started, written
-from node.mappings.trial import tried
+from node.commands.options import HERE, AsJson, load_lenient_settings, make_console, print_json
+from node.inspection.store_reader import load_current_network
+from node.mappings.check import MappingFinding, check_mapping_file
+from node.mappings.client_file import read_client_file
+from node.mappings.examples import find_example_folders, run_example_cases
+from node.mappings.mapping_diff import diff_mappings, list_example_inputs
+from node.mappings.new_mapping import draft_new_mapping, message_name, save_new_mapping
+from node.mappings.selection import (
+    NoMappingError,
+    find_fitting_mappings,
+    load_client_mappings,
+    select_mapping,
+)
+from node.mappings.trial import try_mappings
 from node.setup.node_folder import NODE_FILE
 
 Sample = Annotated[
@@ -84,12 +89,12 @@ def new(
     mapping may read wrongly is listed under `undecided`; the mapping cannot be used until that is settled.
     """
     name = message_name(output or sample)
-    found = started(client_bytes(sample), name, role, fields.read_bytes() if fields else None)
-    files = written(found, output) if output else []
+    found = draft_new_mapping(read_client_file(sample), name, role, fields.read_bytes() if fields else None)
+    files = save_new_mapping(found, output) if output else []
     if as_json:
         print_json(found)
     elif output:
-        print_started(screen(), found, files, faults_in(str(output)), sample)
+        print_new_mapping(make_console(), found, files, check_mapping_file(str(output)), sample)
     else:
         print(found.file, end="")
 
@@ -109,11 +114,11 @@ def check(
 
     What a draft leaves open is listed too, and is no mistake. Exit code 1: there are mistakes.
     """
-    found: list[Fault] = [fault for mapping in mappings for fault in faults_in(mapping)]
+    found: list[MappingFinding] = [fault for mapping in mappings for fault in check_mapping_file(mapping)]
     if as_json:
         print_json(found)
     else:
-        print_faults(screen(), found)
+        print_mapping_findings(make_console(), found)
     raise typer.Exit(FOUND if any(not fault.is_open for fault in found) else 0)
 
 
@@ -144,26 +149,26 @@ def try_(
     """
     if mapping and client:
         raise YakujoError("give --mapping or --client, not both")
-    raw = client_bytes(file)
+    raw = read_client_file(file)
     if client:
-        mappings = of_client(client, node)
+        mappings = load_client_mappings(client, node)
     elif mapping:
-        one = chosen(mapping, raw)
+        one = select_mapping(mapping, raw)
         mappings = {one.mapping.message: one}
     else:
-        mappings = fitting(raw)
+        mappings = find_fitting_mappings(raw)
         if not mappings:
             text = (
                 "no shipped mapping reads it. Give --mapping with one that should, to see what is wrong; "
                 "or write one with `yakujo map new`"
             )
             raise NoMappingError(f"{file}: {text}")
-    settings = readable_settings(node) if client and (node / NODE_FILE).exists() else None
-    found = tried(raw, mappings, network_now(settings) if settings else None)
+    settings = load_lenient_settings(node) if client and (node / NODE_FILE).exists() else None
+    found = try_mappings(raw, mappings, load_current_network(settings) if settings else None)
     if as_json:
         print_json(found)
     else:
-        print_tried(screen(), found, messages)
+        print_mapping_trial(make_console(), found, messages)
     raise typer.Exit(FOUND if found.rejected else 0)
 
 
@@ -190,11 +195,13 @@ def run_examples(
     message or answer (object.json) with what the client receives (written.*). Exit code 1: there is another
     result than expected.
     """
-    found = outcomes(chosen(mapping), *([examples] if examples else examples_of(mapping)), accept=accept)
+    found = run_example_cases(
+        select_mapping(mapping), *([examples] if examples else find_example_folders(mapping)), accept=accept
+    )
     if as_json:
         print_json(found)
     else:
-        print_examples(screen(), found)
+        print_examples(make_console(), found)
     raise typer.Exit(FOUND if any(one.changes and not one.accepted for one in found) else 0)
 
 
@@ -217,11 +224,11 @@ def diff(
 
     Exit code 1: there are differences.
     """
-    samples = files or files_of(*examples_of(old))
-    raw = client_bytes(samples[0]) if samples else b""
-    found = difference(chosen(old, raw), chosen(new, raw), samples)
+    samples = files or list_example_inputs(*find_example_folders(old))
+    raw = read_client_file(samples[0]) if samples else b""
+    found = diff_mappings(select_mapping(old, raw), select_mapping(new, raw), samples)
     if as_json:
         print_json(found)
     else:
-        print_difference(screen(), found)
+        print_difference(make_console(), found)
     raise typer.Exit(FOUND if found.rules or found.files else 0)

@@ -20,12 +20,12 @@ class MarketClock:
             return "-"
         return moment.astimezone(ZoneInfo(self.time_zone)).strftime("%Y-%m-%d %H:%M:%S")
 
-    def ready(self, queued: datetime | None, delivered: datetime | None) -> str:
+    def format_ready_since(self, queued: datetime | None, delivered: datetime | None) -> str:
         """Return ", ready since TIME" if an answer was delivered a minute or more after being queued."""
         if queued is None or delivered is None or delivered - queued < USUAL:
             return ""
         return f", ready since {self.at(queued)}"
 
-    def meant(self, typed: datetime | None) -> datetime | None:
+    def localize(self, typed: datetime | None) -> datetime | None:
         """Interpret an operator's time without a zone as market time."""
         return typed.replace(tzinfo=ZoneInfo(self.time_zone)) if typed is not None else None

@@ -2,11 +2,11 @@
 
 from rich.console import Console
 
-from node.commands.options import HERE, AsJson, Folder, print_json, readable_settings, screen
-from node.commands.plain_table import print_whole
-from node.governance.membership import ActShown, Membership, membership_of
-from node.inspection.view import reading
-from node.network.act_words import briefly
+from node.commands.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
+from node.commands.plain_table import print_wide_table
+from node.governance.membership import GovernanceActInfo, Membership, read_membership
+from node.inspection.store_reader import open_reader
+from node.network.act_descriptions import shorten_description
 
 
 def members(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
@@ -14,15 +14,15 @@ def members(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
 
     It shows the ledger as far as this node has applied it. Keys are shown as fingerprints.
     """
-    with reading(readable_settings(folder)) as view:
-        found = membership_of(view)
+    with open_reader(load_lenient_settings(folder)) as view:
+        found = read_membership(view)
     if as_json:
         print_json(found)
     else:
-        show(found, screen())
+        print_membership(found, make_console())
 
 
-def show(found: Membership, console: Console) -> None:
+def print_membership(found: Membership, console: Console) -> None:
     """Print the members, institutions, open votes and governance history as tables."""
     console.print(f"{found.name}, {len(found.members)} members, {found.size} entries", soft_wrap=True)
     console.print(f"network id {found.network}")
@@ -47,14 +47,14 @@ def show(found: Membership, console: Console) -> None:
     )
     for vote in found.pending:
         console.print(
-            f"vote: {briefly(vote.act)}: voted for by {', '.join(vote.voted)}, {vote.needed} needed"
+            f"vote: {shorten_description(vote.act)}: voted for by {', '.join(vote.voted)}, {vote.needed} needed"
         )
     if found.history:
         _print_table(
             console,
             ("position", "by", "day", "act", ""),
             [
-                (str(one.position), one.sp, one.day.isoformat(), briefly(one.act), _state(one))
+                (str(one.position), one.sp, one.day.isoformat(), shorten_description(one.act), _state(one))
                 for one in found.history
             ],
         )
@@ -62,10 +62,10 @@ def show(found: Membership, console: Console) -> None:
 
 def _print_table(console: Console, names: tuple[str, ...], rows: list[tuple[str, ...]]) -> None:
     """Print a table that never breaks LEIs or fingerprints, because users compare them."""
-    print_whole(console, names, rows, words=len(names), again=1)
+    print_wide_table(console, names, rows, words=len(names), again=1)
 
 
-def _state(act: ActShown) -> str:
+def _state(act: GovernanceActInfo) -> str:
     if act.fault:
         return f"does not count: {act.fault}"
     return "in effect" if act.in_effect else "a vote"

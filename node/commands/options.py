@@ -13,7 +13,7 @@ import typer
 from pydantic import BaseModel, TypeAdapter
 from rich.console import Console
 
-from adapters.unreadable import owner_of
+from adapters.file_errors import file_owner
 from node.setup.node_folder import NODE_FILE
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ def _closed(folder: Path) -> str:
     """Return advice for an unreadable folder: it has another owner, or a wrong mode."""
     if folder.stat().st_uid == os.geteuid():
         return f"{folder} is yours, but its mode does not let you read it: `chmod u+rwx {folder}`"
-    owner = owner_of(folder)
+    owner = file_owner(folder)
     return f"{folder} belongs to the user {owner}: write `sudo -u {owner}` in front of the command"
 
 
@@ -97,28 +97,28 @@ _BEYOND_ASCII = re.compile(r"[^\x00-\x7f]")
 PATIENCE = 30.0
 
 
-def settings_in(folder: Path) -> "NodeSettings":
+def load_node_settings(folder: Path) -> "NodeSettings":
     """Load the settings of the node in `folder`. Raises SettingsError."""
     from node.setup.settings import load_settings  # noqa: PLC0415 - many commands read none, and it imports much
 
     return load_settings(folder / NODE_FILE)
 
 
-def own_settings_in(folder: Path) -> "NodeSettings":
+def load_owner_settings(folder: Path) -> "NodeSettings":
     """Load settings for a command that writes node files. Raises KeyFileExposedError for another user."""
-    from node.keys.file_form import check_private  # noqa: PLC0415 - as above
+    from node.keys.file_format import check_private  # noqa: PLC0415 - as above
 
-    settings = settings_in(folder)
+    settings = load_node_settings(folder)
     if settings.keys_folder.is_dir():
         check_private(settings.keys_folder, settings.keys_folder.stat())
     return settings
 
 
-def readable_settings(folder: Path) -> "NodeSettings":
+def load_lenient_settings(folder: Path) -> "NodeSettings":
     """Load settings for a read-only command, skipping invalid client files; `yakujo status` names those."""
-    from node.setup.settings import load_readable  # noqa: PLC0415 - as above
+    from node.setup.settings import load_valid_settings  # noqa: PLC0415 - as above
 
-    return load_readable(folder / NODE_FILE)[0]
+    return load_valid_settings(folder / NODE_FILE)[0]
 
 
 def print_json(value: BaseModel | Sequence[BaseModel]) -> None:
@@ -132,7 +132,7 @@ def print_json(value: BaseModel | Sequence[BaseModel]) -> None:
     sys.stdout.write(text)
 
 
-def screen(*, markup: bool = False, stderr: bool = False) -> Console:
+def make_console(*, markup: bool = False, stderr: bool = False) -> Console:
     """Create the console for output; it is wide when redirected, so that lines are not wrapped.
 
     markup: never enable it for untrusted text. stderr: print to standard error.

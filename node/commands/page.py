@@ -10,20 +10,20 @@ from typing import Annotated
 import typer
 from rich.table import Table
 
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 from node.base.private_file import make_private_folder, write_private
-from node.clients.reading_rights import PageRole
-from node.commands.options import HERE, AsJson, Folder, print_json, readable_settings, screen
-from node.inspection.people_acts import PersonAct, acts_of
-from node.inspection.view import reading
-from node.page.export import text, whole
-from node.people.files import PersonSettings, people_of, person_file
-from node.people.origins import origins_of
-from node.people.passwords import CHARACTERS_MAX, CHARACTERS_MIN, USUAL, hash_of
-from node.people.sign_ins import ADDRESS_SECONDS, SIGN_IN_PATH, SignIns
+from node.clients.permissions import PageRole
+from node.commands.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
+from node.inspection.store_reader import open_reader
+from node.inspection.user_activity import UserActivity, list_user_activity
+from node.page.export import csv_bytes, text
+from node.people.files import PersonSettings, load_user_settings, user_file
+from node.people.origins import list_origins
+from node.people.passwords import CHARACTERS_MAX, CHARACTERS_MIN, DEFAULT_COST, hash_password
+from node.people.sessions import ADDRESS_SECONDS, SIGN_IN_PATH, PageSessions
 from node.setup.data_folder import is_running
-from node.setup.node_folder import NODE_FILE, write_tree
-from node.setup.settings import SettingsError, load_without_clients, settings_file
+from node.setup.node_folder import NODE_FILE, write_toml_data
+from node.setup.settings import SettingsError, load_settings_file, load_without_clients
 
 TRIAL = "trial"
 DAY = ["%Y-%m-%d"]
@@ -42,7 +42,7 @@ page = typer.Typer(
 )
 
 
-class Listed(PrintedModel):
+class UserListEntry(OutputModel):
     """One user in `yakujo page people`. is_known: the running node has loaded the user."""
 
     name: str
@@ -111,20 +111,20 @@ def add(
     `yakujo reload` lets the person in. To take the right away, delete the file and reload again: that signs
     the person out.
     """
-    file = person_file(folder, name)
+    file = user_file(folder, name)
     if file.exists():
         raise SettingsError(f"{file} exists and is not overwritten: edit it")
     given = {"institution": institution, "client": client, "roles": [str(one) for one in role or ()]}
     tree = {"full_name": full_name, **{key: value for key, value in given.items() if value}}
     make_private_folder(file.parent)
-    write_tree(file, tree)
+    write_toml_data(file, tree)
     try:
-        settings_file(file, PersonSettings)
+        load_settings_file(file, PersonSettings)
     except SettingsError:
         file.unlink()
         raise
     steps = (_RELOAD if _serves_page(folder) else _SERVE) + _INVITE
-    screen().print(steps.format(file=file, folder=folder, name=name), soft_wrap=True)
+    make_console().print(steps.format(file=file, folder=folder, name=name), soft_wrap=True)
 
 
 def _serves_page(folder: Path) -> bool:
@@ -141,26 +141,28 @@ def password(name: Name, folder: Folder = HERE) -> None:
 
     It counts after `yakujo reload`, which also signs the person out.
     """
-    file = person_file(folder, name)
-    settings_file(file, PersonSettings)
+    file = user_file(folder, name)
+    load_settings_file(file, PersonSettings)
     text = typer.prompt("New password", hide_input=True, confirmation_prompt="The same again")
     if not CHARACTERS_MIN <= len(text) <= CHARACTERS_MAX:
         raise SettingsError(
             f"a password has {CHARACTERS_MIN} to {CHARACTERS_MAX} characters: choose another one"
         )
-    line = f'password = "{hash_of(text, USUAL)}"\n'
+    line = f'password = "{hash_password(text, DEFAULT_COST)}"\n'
     others = re.sub(r"(?m)^password\s*=.*\n?", "", file.read_text(encoding="utf-8"))
     write_private(file, f"{others.rstrip()}\n{line}".encode())
-    screen().print(f"{file} has the new password. It counts after `yakujo reload {folder}`.", soft_wrap=True)
+    make_console().print(
+        f"{file} has the new password. It counts after `yakujo reload {folder}`.", soft_wrap=True
+    )
 
 
 @page.command()
 def people(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """List the people who may open the page, and what each of them sees."""
-    settings = readable_settings(folder)
-    entries = SignIns(settings.data_folder).roster.entries
+    settings = load_lenient_settings(folder)
+    entries = PageSessions(settings.data_folder).roster.entries
     found = [
-        Listed(
+        UserListEntry(
             name=name,
             full_name=one.full_name,
             reads=one.client or one.institution or "",
@@ -168,7 +170,7 @@ def people(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
             has_password=one.password is not None,
             is_known=name in entries,
         )
-        for name, one in people_of(settings)[0].items()
+        for name, one in load_user_settings(settings)[0].items()
     ]
     if as_json:
         print_json(found)
@@ -180,7 +182,7 @@ def people(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
         told = "" if one.is_known else "after `yakujo reload`"
         has = "yes" if one.has_password else "no"
         table.add_row(one.name, one.full_name, one.reads, ", ".join(one.roles), has, told)
-    screen().print(table if found else "Nobody may open the page: `yakujo page add` lets people in.")
+    make_console().print(table if found else "Nobody may open the page: `yakujo page add` lets people in.")
 
 
 @page.command()
@@ -207,22 +209,22 @@ def acts(
     The output is CSV that spreadsheets open: `yakujo page acts --from DAY --to DAY > acts.csv`. Days whose
     keys were destroyed are not included.
     """
-    settings = readable_settings(folder)
-    with reading(settings) as view:
+    settings = load_lenient_settings(folder)
+    with open_reader(settings) as view:
         served = sorted(view.register.now.served_by(settings.sp))
         if institution not in served and (institution is not None or len(served) != 1):
             raise SettingsError(f"name one of these with --institution: {', '.join(served) or 'none'}")
-        found = acts_of(view, institution or served[0], first.date(), last.date())
+        found = list_user_activity(view, institution or served[0], first.date(), last.date())
     if as_json:
         print_json(found)
         return
-    sys.stdout.buffer.write(table_of(found))
+    sys.stdout.buffer.write(format_user_actions(found))
 
 
-def table_of(found: Iterable[PersonAct]) -> bytes:
+def format_user_actions(found: Iterable[UserActivity]) -> bytes:
     """Format users' actions as a CSV file that spreadsheets open directly."""
-    fields = list(PersonAct.model_fields)
-    return whole(fields, [[_cell(getattr(one, name)) for name in fields] for one in found])
+    fields = list(UserActivity.model_fields)
+    return csv_bytes(fields, [[_cell(getattr(one, name)) for name in fields] for one in found])
 
 
 def _cell(value: object) -> object:
@@ -232,23 +234,23 @@ def _cell(value: object) -> object:
 
 
 def _invite(name: str, folder: Path) -> None:
-    settings = readable_settings(folder)
+    settings = load_lenient_settings(folder)
     if settings.page is None:
         raise SettingsError(f"{settings.file} has no [page]: add it, with a port, and restart the node")
     if not is_running(settings.data_folder):
         raise SettingsError(f"the page is served by the running node: start it with `yakujo run {folder}`")
-    secret = SignIns(settings.data_folder).address_for(name)
+    secret = PageSessions(settings.data_folder).create_link(name)
     if secret is None:
         raise SettingsError(_why_unknown(name, folder))
-    print(f"{origins_of(settings.page)[0]}{SIGN_IN_PATH}/{secret}")
+    print(f"{list_origins(settings.page)[0]}{SIGN_IN_PATH}/{secret}")
     minutes = ADDRESS_SECONDS / 60
     typer.echo(f"It signs {name} in once, within {minutes:.0f} minutes.", err=True)
 
 
 def _why_unknown(name: str, folder: Path) -> str:
-    if person_file(folder, name).exists():
+    if user_file(folder, name).exists():
         return f"the running node does not know {name} yet: run `yakujo reload {folder}` first"
-    return f"there is no {person_file(folder, name)}: `yakujo page add {name} {folder}` makes it"
+    return f"there is no {user_file(folder, name)}: `yakujo page add {name} {folder}` makes it"
 
 
 _RELOAD = """\

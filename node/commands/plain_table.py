@@ -13,7 +13,7 @@ _TEXT_COLUMNS = 24  # a longer text may go on in the next line
 _GAP_COLUMNS = 2
 
 
-def plain_table(names: Sequence[str], rows: Iterable[Sequence[str]]) -> Table:
+def build_plain_table(names: Sequence[str], rows: Iterable[Sequence[str]]) -> Table:
     """Build a table with control characters escaped and empty columns omitted."""
     columns = zip(names, *rows, strict=True)
     shown = [column for column in columns if any(column[1:])]
@@ -21,11 +21,11 @@ def plain_table(names: Sequence[str], rows: Iterable[Sequence[str]]) -> Table:
     for name, *_ in shown:
         table.add_column(name, overflow="fold")
     for row in zip(*(cells for _, *cells in shown), strict=True):
-        table.add_row(*map(on_one_line, row))
+        table.add_row(*map(escape_controls, row))
     return table
 
 
-def print_whole(
+def print_wide_table(
     console: Console, names: Sequence[str], rows: Sequence[Sequence[str]], *, words: int, again: int
 ) -> None:
     """Print a table; columns that do not fit follow in further tables that repeat the key columns.
@@ -75,7 +75,7 @@ def _taken(columns: Iterable[_Column]) -> int:
     return sum(column.needed + _GAP_COLUMNS for column in columns) - _GAP_COLUMNS
 
 
-def on_one_line(text: str) -> str:
+def escape_controls(text: str) -> str:
     """Escape a text's control characters, so that it prints safely on one line."""
     if text.isprintable():
         return text

@@ -8,7 +8,7 @@ from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, T
 
 
 @contextmanager
-def block_bar(*, shown: bool, what: str = "blocks") -> Iterator[Callable[[int, int], None]]:
+def progress_bar(*, shown: bool, what: str = "blocks") -> Iterator[Callable[[int, int], None]]:
     """Show a progress bar on standard error if `shown`; yield a callback that takes (done, total)."""
     columns = (TextColumn(what), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     with Progress(*columns, console=Console(stderr=True), transient=True, disable=not shown) as bar:

@@ -10,9 +10,9 @@ from typing import Annotated
 
 import typer
 
-from adapters.secret_files import passphrase_in
+from adapters.secret_files import read_secret
 from canonical.contracts import DRAFTS
-from node.commands.detail_lists import propose_details
+from node.commands.governance_submit import submit_all_and_exit, submit_and_exit
 from node.commands.options import (
     HERE,
     PATIENCE,
@@ -25,21 +25,26 @@ from node.commands.options import (
     Output,
     PassphraseFile,
     Wait,
-    screen,
-    settings_in,
+    load_node_settings,
+    make_console,
 )
-from node.commands.stated import write_all_and_tell, write_and_tell
-from node.commands.told import submit_all_and_tell, submit_and_tell
+from node.commands.ssi_import import propose_details
+from node.commands.statement_files import save_statement, save_statements
 from node.commands.votes import admit, remove, replace_key
 from node.contracts.versions import installed_contracts
-from node.governance.master_files import common_changes, deadlines_change, own_changes, relation
-from node.governance.master_files import correction as corrected
-from node.governance.statements import act_of, rules_agreement
-from node.inspection.view import reading
+from node.governance.master_files import (
+    build_deadlines_vote,
+    load_member_votes,
+    load_own_changes,
+    sign_correction,
+    sign_relationship,
+)
+from node.governance.statements import sign_rules_agreement, validate_act
+from node.inspection.store_reader import open_reader
 from node.keys.identity import load_identity
 from node.network.act import ActivateContract, SetQuorum, StopContract
-from node.network.loading import load_network
-from node.register.stored import stored_register
+from node.network.loader import load_network
+from node.register.replay import load_network_state
 from node.rules.document import load_rules
 from node.setup.cards import SetupError
 
@@ -96,8 +101,8 @@ def contract(
     """
     if since is not None and notice is not None:
         raise SetupError("give either --from or --notice")
-    act = act_of(ActivateContract, {"contract": _contract_id(name), "since": since, "notice": notice})
-    submit_and_tell(settings_in(folder), act, 0 if no_wait else wait, as_json=as_json)
+    act = validate_act(ActivateContract, {"contract": _contract_id(name), "since": since, "notice": notice})
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
 
 
 @propose.command()
@@ -115,8 +120,8 @@ def stop(
     the members propose and approve a matching version, the same or another. It then judges what arrived in
     the meantime. A third of the members is enough for a stop, unless they have decided otherwise.
     """
-    act = act_of(StopContract, {"reason": reason})
-    submit_and_tell(settings_in(folder), act, 0 if no_wait else wait, as_json=as_json)
+    act = validate_act(StopContract, {"reason": reason})
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
 
 
 @propose.command()
@@ -150,8 +155,8 @@ def quorum(
     if (over is None) == (least is None):
         raise SetupError("give either --over or --least")
     part, of = _fraction(over or least or "")
-    act = act_of(SetQuorum, {"about": kind, "over": over is not None, "part": part, "of": of})
-    submit_and_tell(settings_in(folder), act, 0 if no_wait else wait, as_json=as_json)
+    act = validate_act(SetQuorum, {"about": kind, "over": over is not None, "part": part, "of": of})
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
 
 
 @propose.command()
@@ -185,8 +190,8 @@ def deadline(
     They apply to trades from the given trade date on, in all relationships whose own rules name no times. The
     date must still be in the future when the last vote arrives.
     """
-    act = deadlines_change(times, since.date(), at_once=at_once)
-    submit_and_tell(settings_in(folder), act, 0 if no_wait else wait, as_json=as_json)
+    act = build_deadlines_vote(times, since.date(), at_once=at_once)
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
 
 
 @propose.command()
@@ -208,9 +213,9 @@ def rules(
     with its own key. An SP of the institution submits both. On the ledger only the SPs of the two sides can
     read the document.
     """
-    who = load_identity(identity, passphrase_in(passphrase_file))
-    said, made = rules_agreement(who, load_rules(document), load_network(network), number)
-    write_and_tell(said, output, made)
+    who = load_identity(identity, read_secret(passphrase_file))
+    said, made = sign_rules_agreement(who, load_rules(document), load_network(network), number)
+    save_statement(said, output, made)
 
 
 @propose.command("master-data")
@@ -249,11 +254,11 @@ def master_data(
     A list of securities has the column isin and, if you like, japan_code and name. Of a long one the
     members vote on what is new, in parts: the other members propose the same file.
     """
-    settings = settings_in(folder)
-    with reading(settings) as view:
-        known = frozenset(stored_register(view.connection, view.network).now.securities)
-    acts = common_changes(file, since.date() if since is not None else None, known=known)
-    submit_all_and_tell(settings, acts, 0 if no_wait else wait, as_json=as_json)
+    settings = load_node_settings(folder)
+    with open_reader(settings) as view:
+        known = frozenset(load_network_state(view.connection, view.network).now.securities)
+    acts = load_member_votes(file, since.date() if since is not None else None, known=known)
+    submit_all_and_exit(settings, acts, 0 if no_wait else wait, as_json=as_json)
 
 
 @propose.command("own-data")
@@ -282,8 +287,8 @@ def own_data(
     codes brokers know the fund. Several in one cell have ; between them. A long list takes several numbers:
     the command prints them.
     """
-    who = load_identity(identity, passphrase_in(passphrase_file))
-    write_all_and_tell(own_changes(file, who, load_network(network), number), output)
+    who = load_identity(identity, read_secret(passphrase_file))
+    save_statements(load_own_changes(file, who, load_network(network), number), output)
 
 
 @propose.command()
@@ -302,9 +307,9 @@ def relationship(
     The relationship starts once both sides have made the statement. Until they agree on rules, all figures
     are compared exactly and nothing is calculated.
     """
-    who = load_identity(identity, passphrase_in(passphrase_file))
-    said = relation(who, load_network(network), number, (broker, investor))
-    write_and_tell(said, output)
+    who = load_identity(identity, read_secret(passphrase_file))
+    said = sign_relationship(who, load_network(network), number, (broker, investor))
+    save_statement(said, output)
 
 
 @propose.command()
@@ -331,10 +336,10 @@ def correction(
     statement and, next to it, the document with its own key. An SP of the institution submits both. On the
     ledger only the SPs of the two sides can read the document.
     """
-    who = load_identity(identity, passphrase_in(passphrase_file))
+    who = load_identity(identity, read_secret(passphrase_file))
     sides = (broker, investor)
-    said, made = corrected(who, document, load_network(network), number, sides=sides, position=position)
-    write_and_tell(said, output, made)
+    said, made = sign_correction(who, document, load_network(network), number, sides=sides, position=position)
+    save_statement(said, output, made)
 
 
 @propose.command()
@@ -367,9 +372,11 @@ def details(
     if you like account_name, cash_agent and cash_account. A row whose first four are empty is for all trades;
     since is the first settlement date.
     """
-    count, landed = propose_details(settings_in(folder), file, institution, person, 0 if no_wait else wait)
+    count, landed = propose_details(
+        load_node_settings(folder), file, institution, person, 0 if no_wait else wait
+    )
     where = "on the ledger" if landed else "in the outbox, not on the ledger yet"
-    screen().print(f"standing details proposed: {count}, {where}")
+    make_console().print(f"standing details proposed: {count}, {where}")
 
 
 propose.command()(admit)

@@ -6,27 +6,27 @@ from typing import Annotated
 import typer
 from pydantic import BaseModel, ConfigDict
 
-from node.base.private_file import named, write_private
+from node.base.private_file import name_file_in_errors, write_private
 from node.commands.market_clock import MarketClock
-from node.commands.options import HERE, AsJson, Folder, print_json, screen, settings_in
-from node.inspection.trade_trace import NotFoundError
-from node.inspection.view import View, reading
+from node.commands.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.inspection.store_reader import StoreReader, open_reader
+from node.inspection.trade_trace import TraceNotFoundError
 from node.keys.keyring import KeyRing
-from node.proofs.attested_places import stored_secret
-from node.proofs.check import Verdict, listed
-from node.proofs.disclosure import SEALED, DisclosureInvalidError, sealed_with, write_disclosure
+from node.proofs.attestation_lookup import stored_secret
+from node.proofs.check import ProofVerdict, join_names
+from node.proofs.disclosure import SEALED, DisclosureInvalidError, read_key_id, write_disclosure
 from node.proofs.disclosure import disclose as disclosed
-from node.proofs.export import Proven
+from node.proofs.export import VerifiedProof
 from node.proofs.export import prove as proven
 from node.proofs.proof import write_proof
-from node.proofs.subjects import Subject, subjects
-from node.setup.key_protection import protection
+from node.proofs.subjects import ProofSubject, find_subjects
+from node.setup.key_protection import load_key_protection
 from node.setup.settings import NodeSettings, SettingsError
 
 PROOF, DISCLOSURE = ".tlog-proof", ".disclosure"
 
 
-class Written(BaseModel):
+class ExportedProof(BaseModel):
     """A proof file written by `yakujo prove`. what: the entry's description; empty if unreadable here.
 
     disclosure: the file with the entry's key, if requested.
@@ -36,7 +36,7 @@ class Written(BaseModel):
 
     file: Path
     what: str
-    verdict: Verdict
+    verdict: ProofVerdict
     disclosure: Path | None
 
 
@@ -87,12 +87,12 @@ def prove(
     entry, when it was ordered, and who signed the root. It shows the entry itself only as ciphertext. Exit
     code 2: nothing is called REF, or too few members have signed yet; they sign within about a second.
     """
-    settings = settings_in(folder)
+    settings = load_node_settings(folder)
     if disclose and without_keys:
         raise SettingsError("--disclose needs keys: leave out --without-keys")
-    ring = None if without_keys else KeyRing.load(settings.keys_folder, protection(settings))
-    with reading(settings) as view:
-        chosen = subjects(view, name, ring)
+    ring = None if without_keys else KeyRing.load(settings.keys_folder, load_key_protection(settings))
+    with open_reader(settings) as view:
+        chosen = find_subjects(view, name, ring)
         found = [proven(view.connection, view.network, one.position) for one in chosen]
         clock = MarketClock(view.network.time_zone)
         keys = [_disclosure(view, ring, one) if disclose and ring is not None else None for one in found]
@@ -104,35 +104,35 @@ def prove(
         _print(written, settings, clock)
 
 
-def _disclosure(view: View, ring: KeyRing, found: Proven) -> bytes | None:
-    """The key of a sealed entry; None where the entry is public. Raises NotFoundError."""
+def _disclosure(view: StoreReader, ring: KeyRing, found: VerifiedProof) -> bytes | None:
+    """The key of a sealed entry; None where the entry is public. Raises TraceNotFoundError."""
     proof = found.proof
     if found.verdict.kind not in SEALED:
         return None
-    key_id = sealed_with(proof.entry)
+    key_id = read_key_id(proof.entry)
     secret = stored_secret(view.connection, view.network.id, ring, key_id)
     if secret is None:
-        raise NotFoundError(
+        raise TraceNotFoundError(
             f"position {proof.position} cannot be disclosed: this node does not have the key of its day"
         )
     try:
         return write_disclosure(disclosed(proof.entry, proof.sp, proof.position, secret))
     except DisclosureInvalidError as error:
-        raise NotFoundError(f"position {proof.position} cannot be disclosed: {error}") from error
+        raise TraceNotFoundError(f"position {proof.position} cannot be disclosed: {error}") from error
 
 
-def _write(folder: Path, subject: Subject, found: Proven, key: bytes | None) -> Written:
+def _write(folder: Path, subject: ProofSubject, found: VerifiedProof, key: bytes | None) -> ExportedProof:
     file = folder / f"position-{subject.position}{PROOF}"
-    with named(file):
+    with name_file_in_errors(file):
         file.write_bytes(write_proof(found.proof))
     beside = file.with_suffix(DISCLOSURE) if key is not None else None
     if beside is not None and key is not None:
         write_private(beside, key)
-    return Written(file=file, what=subject.what, verdict=found.verdict, disclosure=beside)
+    return ExportedProof(file=file, what=subject.what, verdict=found.verdict, disclosure=beside)
 
 
-def _print(written: list[Written], settings: NodeSettings, clock: MarketClock) -> None:
-    console = screen()
+def _print(written: list[ExportedProof], settings: NodeSettings, clock: MarketClock) -> None:
+    console = make_console()
     for one in written:
         console.print(f"{one.file}: {_sentence(one, clock)}", soft_wrap=True)
         if one.disclosure is not None:
@@ -142,12 +142,12 @@ def _print(written: list[Written], settings: NodeSettings, clock: MarketClock) -
     )
 
 
-def _sentence(one: Written, clock: MarketClock) -> str:
+def _sentence(one: ExportedProof, clock: MarketClock) -> str:
     """Describe in one sentence what a proof proves."""
     found = one.verdict
     what = one.what or f"an entry of kind {found.kind} that this node does not read"
     when = f" at {clock.at(found.block_time)} {clock.time_zone} by its clock" if found.block_time else ""
-    signers = listed(sorted({each.sp for each in found.cosigners if each.counted}))
+    signers = join_names(sorted({each.sp for each in found.cosigners if each.counted}))
     place = f"entry {found.index + 1} of block {found.block} of {found.sp}{when}"
     return (
         f"position {found.position}, {what}; {place}, under the root of {found.size} entries that {signers} "

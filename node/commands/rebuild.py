@@ -8,11 +8,11 @@ import typer
 from pydantic import BaseModel, ConfigDict
 from rich.table import Table
 
-from node.commands.options import HERE, AsJson, Folder, print_json, screen, settings_in
-from node.network.loading import load_network
-from node.proofs.check import listed
-from node.recovery.generation import FIRST, Generation, members_at, needed
-from node.recovery.rebuild import enter, look, propose, sign
+from node.commands.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.network.loader import load_network
+from node.proofs.check import join_names
+from node.recovery.generation import FIRST, Generation, majority_size, members_at
+from node.recovery.rebuild import adopt_generation, inspect_archive, propose_generation, sign_generation
 from node.setup.settings import EmbeddedLedger, NodeSettings, SettingsError
 
 ToPropose = Annotated[
@@ -64,7 +64,7 @@ Number = Annotated[
 ]
 
 
-class Rebuilt(BaseModel):
+class RebuildStatus(BaseModel):
     """The output of `yakujo rebuild`: the extent of an archive, or the content of a statement.
 
     generation: the node's, or the statement's. statement: its digest. needed: how many of `members` must
@@ -103,19 +103,19 @@ def rebuild(
     starts its node. A server's old data is moved to another folder, never deleted. If most servers still have
     their data, you do not need this command: the others recover from them.
     """
-    settings = settings_in(folder)
+    settings = load_node_settings(folder)
     if len([step for step in (to_propose, to_sign, to_apply) if step is not None]) > 1:
         raise SettingsError("--propose, --sign and --apply are three separate steps: give one of them")
     if to_propose is None and (sizes or number is not None):
         raise SettingsError("--for-size and --generation are for --propose")
     if to_propose is not None:
-        done = _stated(settings, propose(settings, to_propose, sizes or (), number))
+        done = _stated(settings, propose_generation(settings, to_propose, sizes or (), number))
         following = _signing(folder, to_propose, done)
     elif to_sign is not None:
-        done = _stated(settings, sign(settings, to_sign, _warn_of_lost_archive))
+        done = _stated(settings, sign_generation(settings, to_sign, _warn_of_lost_archive))
         following = _signing(folder, to_sign, done)
     elif to_apply is not None:
-        entered = enter(settings, to_apply)
+        entered = adopt_generation(settings, to_apply)
         done = _stated(settings, entered.generation).model_copy(update={"aside": entered.aside})
         following = _starting(settings, folder, done)
     else:
@@ -128,14 +128,14 @@ def rebuild(
 
 def _warn_of_lost_archive() -> None:
     """Warn that signing without an archive may lose blocks. At a terminal, ask for confirmation."""
-    screen(stderr=True).print(_LOST)
+    make_console(stderr=True).print(_LOST)
     if sys.stdin.isatty():
         typer.confirm("Sign it all the same?", abort=True, err=True)
 
 
-def _looked(settings: NodeSettings) -> Rebuilt:
-    current, archive = look(settings)
-    return Rebuilt(
+def _looked(settings: NodeSettings) -> RebuildStatus:
+    current, archive = inspect_archive(settings)
+    return RebuildStatus(
         sp=settings.sp,
         generation=current,
         sequence=archive.sequence,
@@ -144,10 +144,10 @@ def _looked(settings: NodeSettings) -> Rebuilt:
     )
 
 
-def _stated(settings: NodeSettings, generation: Generation) -> Rebuilt:
+def _stated(settings: NodeSettings, generation: Generation) -> RebuildStatus:
     statement = generation.statement
     members = tuple(members_at(generation, load_network(settings.network_file)))
-    return Rebuilt(
+    return RebuildStatus(
         sp=settings.sp,
         generation=statement.generation,
         sequence=statement.sequence,
@@ -156,19 +156,19 @@ def _stated(settings: NodeSettings, generation: Generation) -> Rebuilt:
         statement=statement.digest,
         signed_by=tuple(one.sp for one in generation.signatures),
         members=members,
-        needed=needed(len(members)),
+        needed=majority_size(len(members)),
     )
 
 
-def _signing(folder: Path, file: Path, done: Rebuilt) -> str:
+def _signing(folder: Path, file: Path, done: RebuildStatus) -> str:
     """Return the next steps after signing."""
     if (lacking := (done.needed or 0) - len(done.signed_by)) > 0:
-        others = listed([sp for sp in done.members if sp not in done.signed_by])
+        others = join_names([sp for sp in done.members if sp not in done.signed_by])
         return f"Next: {lacking} more of {others} must sign.\n  yakujo rebuild FOLDER --sign {file}"
     return f"Next, at every node: enough have signed.\n  yakujo rebuild {folder} --apply {file}"
 
 
-def _starting(settings: NodeSettings, folder: Path, done: Rebuilt) -> str:
+def _starting(settings: NodeSettings, folder: Path, done: RebuildStatus) -> str:
     """Return the next steps after the new generation is applied."""
     lines = [f"{settings.sp} uses generation {done.generation} from its next start."]
     if not isinstance(settings.ledger, EmbeddedLedger):
@@ -193,8 +193,8 @@ Next. The stream is made when as many servers run as it has replicas; nodes whos
   yakujo run {folder}"""
 
 
-def _print(done: Rebuilt, following: str) -> None:
-    console = screen()
+def _print(done: RebuildStatus, following: str) -> None:
+    console = make_console()
     table = Table(show_header=False, box=None, pad_edge=False)
     rows = [
         ("generation", str(done.generation)),
@@ -203,7 +203,7 @@ def _print(done: Rebuilt, following: str) -> None:
         ("root", done.root),
     ]
     if done.statement is not None:
-        signed = f"{listed(done.signed_by)}; {done.needed} of {listed(done.members)} must"
+        signed = f"{join_names(done.signed_by)}; {done.needed} of {join_names(done.members)} must"
         rows += [
             ("statement", f"{done.statement} (compare it with the other members)"),
             ("signed by", signed),

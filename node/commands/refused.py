@@ -7,10 +7,10 @@ from rich.padding import Padding
 from rich.text import Text
 
 from node.commands.market_clock import MarketClock
-from node.commands.options import HERE, AsJson, Folder, print_json, readable_settings, screen
-from node.commands.plain_table import on_one_line
-from node.inspection.refused import refused_messages
-from node.inspection.view import reading
+from node.commands.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
+from node.commands.plain_table import escape_controls
+from node.inspection.rejections import list_rejected_messages
+from node.inspection.store_reader import open_reader
 from node.setup.settings import SettingsError
 
 
@@ -29,9 +29,9 @@ def refused(
     as_json: AsJson = False,
 ) -> None:
     """List rejected messages, the latest first, with the reasons, and whose sender got no rejection."""
-    settings = readable_settings(folder)
-    with reading(settings) as view:
-        found = refused_messages(view, client, find, limit)
+    settings = load_lenient_settings(folder)
+    with open_reader(settings) as view:
+        found = list_rejected_messages(view, client, find, limit)
         clock = MarketClock(view.network.time_zone)
     names = sorted(each.name for each in settings.clients)
     if client is not None and not found and client not in names:
@@ -39,7 +39,7 @@ def refused(
     if as_json:
         print_json(found)
         return
-    console = screen()
+    console = make_console()
     if not found:
         console.print("nothing was refused")
         return
@@ -48,5 +48,5 @@ def refused(
         came = f" in {one.came_as}" if one.came_as != one.reference else ""
         untold = "" if one.answered else ", which got no answer"
         head = f"{clock.at(one.at)}  {one.client}{untold}: {one.reference}{came}"
-        console.print(on_one_line(head), soft_wrap=True)
-        console.print(Padding(Text(on_one_line(one.text)), (0, 0, 0, 4)))
+        console.print(escape_controls(head), soft_wrap=True)
+        console.print(Padding(Text(escape_controls(one.text)), (0, 0, 0, 4)))

@@ -7,7 +7,7 @@ import typer
 
 from node.base.exit_codes import FOUND
 from node.commands.options import HERE, AsJson, Folder, print_json
-from node.daemon.operating import READ_AGAIN, Order, operate
+from node.daemon.operator_commands import READ_AGAIN, OperatorCommand, send_command
 from node.setup.node_folder import NODE_FILE
 from node.setup.settings import load_without_clients
 
@@ -29,15 +29,19 @@ def reload(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     code 1: something is wrong, and nothing has changed, except that people whose files are gone are signed
     out.
     """
-    operated(folder, Order(word=READ_AGAIN), as_json=as_json, nothing=NOTHING_NEW, failed=FAILED)
+    run_operator_order(
+        folder, OperatorCommand(word=READ_AGAIN), as_json=as_json, nothing=NOTHING_NEW, failed=FAILED
+    )
 
 
-def operated(folder: Path, order: Order, *, as_json: bool, nothing: str = "", failed: str = "") -> None:
+def run_operator_order(
+    folder: Path, order: OperatorCommand, *, as_json: bool, nothing: str = "", failed: str = ""
+) -> None:
     """Send an operator's order to the running node, print the result and exit.
 
     nothing: the text if there was nothing to do. failed: the text that follows a rejection.
     """
-    outcome = operate(load_without_clients(folder / NODE_FILE), order)
+    outcome = send_command(load_without_clients(folder / NODE_FILE), order)
     if as_json:
         print_json(outcome)
     else:

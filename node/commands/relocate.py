@@ -4,9 +4,9 @@ from typing import Annotated
 
 import typer
 
-from node.commands.options import HERE, Folder, screen, settings_in
-from node.recovery.relocation import relocate as relocated
-from node.setup.cards import sp_name
+from node.commands.options import HERE, Folder, load_node_settings, make_console
+from node.recovery.relocation import relocate_replica
+from node.setup.cards import validate_sp_name
 
 
 def relocate(
@@ -19,5 +19,5 @@ def relocate(
 
     Run it while this node and most of the others run. It waits until the new copy is complete.
     """
-    copies = relocated(settings_in(folder), sp_name(sp))
-    screen().print(f"The ledger is kept by the servers of {', '.join(sorted(copies.servers))}.")
+    copies = relocate_replica(load_node_settings(folder), validate_sp_name(sp))
+    make_console().print(f"The ledger is kept by the servers of {', '.join(sorted(copies.servers))}.")

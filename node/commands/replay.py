@@ -8,11 +8,10 @@ from rich.console import Console
 from rich.table import Table
 
 from node.base.exit_codes import FOUND
-from node.commands.options import HERE, AsJson, Folder, print_json, screen, settings_in
-from node.commands.plain_table import NOTHING, plain_table
-from node.shadow.readings import Cause
-from node.shadow.replay import Compared, Replayed, Tally
-from node.shadow.replay import replay as replayed
+from node.commands.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.commands.plain_table import NOTHING, build_plain_table
+from node.shadow.replay import CandidateComparison, ReplayCounts, ReplayReport, replay_messages
+from node.shadow.replay_parser import ReplayRejection
 
 _VALUES_SHOWN = 5
 
@@ -51,15 +50,15 @@ def replay(
     Nothing is stored or sent, and no node has to run. With --mapping it also lists what a candidate reads
     differently. Exit code 1: some messages are rejected; with --mapping, by the candidate.
     """
-    found = replayed(messages, settings_in(folder), client, mapping, sender)
+    found = replay_messages(messages, load_node_settings(folder), client, mapping, sender)
     if as_json:
         print_json(found)
     else:
-        _print(screen(), found)
-    raise typer.Exit(FOUND if found.is_refused else 0)
+        _print(make_console(), found)
+    raise typer.Exit(FOUND if found.has_rejections else 0)
 
 
-def _print(console: Console, found: Replayed) -> None:
+def _print(console: Console, found: ReplayReport) -> None:
     console.print(f"{found.client}, files: {found.files}")
     _print_tally(console, "in use" if found.candidate else "messages", found.result)
     if found.candidate is not None:
@@ -67,7 +66,7 @@ def _print(console: Console, found: Replayed) -> None:
         _print_changes(console, found.candidate)
 
 
-def _print_tally(console: Console, name: str, tally: Tally) -> None:
+def _print_tally(console: Console, name: str, tally: ReplayCounts) -> None:
     """Print the non-zero counts and the reasons for rejections."""
     counts = {
         "read": tally.read,
@@ -82,10 +81,10 @@ def _print_tally(console: Console, name: str, tally: Tally) -> None:
         console.print(_causes(tally.causes))
 
 
-def _causes(causes: tuple[Cause, ...]) -> Table:
+def _causes(causes: tuple[ReplayRejection, ...]) -> Table:
     names = ("messages", "field", "values", "cause", "first")
     rows = ((str(o.messages), o.field, _some(o.values), o.text, _place(o.reference, o.place)) for o in causes)
-    return plain_table(names, rows)
+    return build_plain_table(names, rows)
 
 
 def _place(reference: str, place: str) -> str:
@@ -97,7 +96,7 @@ def _some(values: tuple[str, ...]) -> str:
     return ", ".join((*values[:_VALUES_SHOWN], *(["…"] if len(values) > _VALUES_SHOWN else [])))
 
 
-def _print_changes(console: Console, found: Compared) -> None:
+def _print_changes(console: Console, found: CandidateComparison) -> None:
     console.print(
         f"The candidate reads {found.same} alike and {found.changed} otherwise, accepts {found.accepted} "
         f"that are rejected today, and rejects {found.refused} that are read today."
@@ -109,4 +108,4 @@ def _print_changes(console: Console, found: Compared) -> None:
         (str(o.messages), o.field, o.before or NOTHING, o.after or NOTHING, _place(o.reference, o.place))
         for o in found.changes
     )
-    console.print(plain_table(names, rows))
+    console.print(build_plain_table(names, rows))

@@ -6,10 +6,10 @@ from zoneinfo import ZoneInfo
 
 import typer
 
-from node.commands.options import HERE, AsJson, Folder, settings_in
-from node.commands.reload import operated
-from node.daemon.operating import DELIVER_AGAIN, Order
-from node.network.loading import load_network
+from node.commands.options import HERE, AsJson, Folder, load_node_settings
+from node.commands.reload import run_operator_order
+from node.daemon.operator_commands import DELIVER_AGAIN, OperatorCommand
+from node.network.loader import load_network
 
 
 def resend(
@@ -37,8 +37,8 @@ def resend(
     `yakujo fix resend` does so from a FIX sequence number on. The node must run. Exit code 1: it was not
     done.
     """
-    zone = ZoneInfo(load_network(settings_in(folder).network_file).time_zone)
+    zone = ZoneInfo(load_network(load_node_settings(folder).network_file).time_zone)
     start = since or datetime.combine(datetime.now(zone).date(), time())
     first = 0 if reference and since is None else round(start.replace(tzinfo=zone).timestamp() * 1_000_000)
-    order = Order(word=DELIVER_AGAIN, client=client, number=first, reference=reference)
-    operated(folder, order, as_json=as_json)
+    order = OperatorCommand(word=DELIVER_AGAIN, client=client, number=first, reference=reference)
+    run_operator_order(folder, order, as_json=as_json)

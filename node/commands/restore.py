@@ -14,12 +14,12 @@ from rich.table import Table
 
 from node.base.exit_codes import FOUND
 from node.base.logs import LogLevel, configure_logging
-from node.commands.options import HERE, AsJson, Folder, print_json, screen, settings_in
-from node.daemon.catching_up import catch_up as caught_up
-from node.daemon.catching_up import check_can_catch_up
-from node.recovery.restore import Restored, restore_store
-from node.recovery.salvage import SalvageReport, TableReport
-from node.replica.replica import Head
+from node.commands.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.daemon.catch_up import catch_up as caught_up
+from node.daemon.catch_up import check_can_catch_up
+from node.recovery.restore import StoreRestoreReport, restore_store
+from node.recovery.salvage import SalvageReport, TableSalvageReport
+from node.replica.replica import LedgerHead
 from node.setup.settings import NodeSettings
 
 SILENT_SECONDS = 30.0
@@ -64,34 +64,34 @@ def restore(
     was lost, and the output says what.
     """
     if catch_up:
-        check_can_catch_up(settings_in(folder))
-    done = begin(folder)
+        check_can_catch_up(load_node_settings(folder))
+    done = salvage_store(folder)
     if as_json:
         print_json(done)
     else:
-        _print(screen(), done)
+        _print(make_console(), done)
     if catch_up:
         _catch_up(folder)
     elif not as_json:
-        screen().print(
+        make_console().print(
             "Next: `yakujo run`: the node gets the ledger from the other members, then serves its clients."
         )
     raise typer.Exit(FOUND if done.salvaged is not None and not done.salvaged.is_whole else 0)
 
 
-def begin(folder: Path) -> Restored:
+def salvage_store(folder: Path) -> StoreRestoreReport:
     """Create a new store from the data that can be salvaged, without catching up with the ledger."""
-    return restore_store(settings_in(folder).data_folder)
+    return restore_store(load_node_settings(folder).data_folder)
 
 
 def _catch_up(folder: Path) -> None:
     """Fetch the ledger from the other members, showing progress."""
     configure_logging(level=LogLevel.WARNING)  # the node has logged the rest when it was new
-    console, began = screen(), time.monotonic()
+    console, began = make_console(), time.monotonic()
     columns = (TextColumn("ledger"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     shown = sys.stderr.isatty()
-    with Progress(*columns, console=screen(stderr=True), transient=True, disable=not shown) as bar:
-        at = asyncio.run(_caught_up_in_sight(settings_in(folder), bar))
+    with Progress(*columns, console=make_console(stderr=True), transient=True, disable=not shown) as bar:
+        at = asyncio.run(_caught_up_in_sight(load_node_settings(folder), bar))
     seconds = time.monotonic() - began
     console.print(
         f"Has all {at.sequence:,} blocks, {at.size:,} entries, after {seconds:.1f} s; root {at.root}."
@@ -99,7 +99,7 @@ def _catch_up(folder: Path) -> None:
     console.print("Next: `yakujo run` serves its clients again.")
 
 
-async def _caught_up_in_sight(settings: NodeSettings, bar: Progress) -> Head:
+async def _caught_up_in_sight(settings: NodeSettings, bar: Progress) -> LedgerHead:
     task = bar.add_task("blocks", total=None)
     heard = time.monotonic()
 
@@ -123,7 +123,7 @@ async def _tell_silence(heard: Callable[[], float], console: Console) -> NoRetur
             console.print(_SILENCE)
 
 
-def _print(console: Console, done: Restored) -> None:
+def _print(console: Console, done: StoreRestoreReport) -> None:
     if done.aside is None:
         console.print("There was no store. A new one was made.")
     else:
@@ -143,7 +143,7 @@ def _print_salvaged(console: Console, found: SalvageReport) -> None:
         console.print(f"! {line}", style="bold red", soft_wrap=True)
 
 
-def _lost(one: TableReport) -> str:
+def _lost(one: TableSalvageReport) -> str:
     """Describe what is known to be lost from a table; empty if nothing."""
     spans = ", ".join(f"{s.first}-{s.last}" if s.last > s.first else f"{s.first}" for s in one.lost[:_NAMED])
     said = [f"{one.lost_rows:,} (numbers {spans}{', …' if len(one.lost) > _NAMED else ''})"] if spans else []

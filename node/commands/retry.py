@@ -6,20 +6,20 @@ from typing import Annotated
 import typer
 
 from node.base.exit_codes import FOUND
-from node.base.printed import PrintedModel
-from node.commands.options import HERE, AsJson, Folder, print_json, readable_settings
-from node.commands.plain_table import on_one_line
-from node.commands.reload import operated
-from node.commands.today import narrow_screen
-from node.daemon.operating import DISMISS, RETRY, Order
-from node.inspection.view import reading
-from node.register.ledger_time import moment
+from node.base.output_model import OutputModel
+from node.commands.options import HERE, AsJson, Folder, load_lenient_settings, print_json
+from node.commands.plain_table import escape_controls
+from node.commands.reload import run_operator_order
+from node.commands.today import make_narrow_console
+from node.daemon.operator_commands import DISMISS, RETRY, OperatorCommand
+from node.inspection.store_reader import open_reader
+from node.register.ledger_time import from_microseconds
 from node.store.set_aside import WorkKind, list_failed
 
 NOTHING = "nothing is set aside"
 
 
-class SetAsideWork(PrintedModel):
+class SetAsideWork(OutputModel):
     """A work item that was set aside after an internal error, as `retry --list` shows it.
 
     error: the exception and its line. reason: the exception's text, which may quote a message.
@@ -54,12 +54,12 @@ def retry(
     """
     if only_list:
         _print_list(folder, as_json=as_json)
-    order = Order(word=DISMISS, reference=dismiss) if dismiss else Order(word=RETRY)
-    operated(folder, order, as_json=as_json, nothing=NOTHING)
+    order = OperatorCommand(word=DISMISS, reference=dismiss) if dismiss else OperatorCommand(word=RETRY)
+    run_operator_order(folder, order, as_json=as_json, nothing=NOTHING)
 
 
 def _print_list(folder: Folder, *, as_json: bool) -> None:
-    with reading(readable_settings(folder)) as view:
+    with open_reader(load_lenient_settings(folder)) as view:
         found = [
             SetAsideWork(
                 id=item.id,
@@ -69,17 +69,17 @@ def _print_list(folder: Folder, *, as_json: bool) -> None:
                 client=item.client or None,
                 error=error,
                 reason=reason,
-                since=moment(noted),
+                since=from_microseconds(noted),
             )
             for item, error, reason, noted in list_failed(view.connection)
         ]
     if as_json:
         print_json(found)
     else:
-        console = narrow_screen()
+        console = make_narrow_console()
         for one in found:
             console.print(f"{one.id}  {one.subject}", style="bold")
-            console.print(f"  {one.error}: {on_one_line(one.reason)}")
+            console.print(f"  {one.error}: {escape_controls(one.reason)}")
         if not found:
             console.print(NOTHING)
     raise typer.Exit(FOUND if found else 0)

@@ -11,15 +11,15 @@ from canonical.calendar import Calendar
 from canonical.market import Market
 from canonical.rules.spread import Remainder
 from node.base.exit_codes import FOUND
-from node.base.toml_files import faults_of
-from node.commands.options import AsJson, print_json, screen, settings_in
-from node.commands.rules_tables import COLOURS, figures_table, rules_table, working_table
-from node.daemon.preflight import Check, Verdict
-from node.inspection.view import reading
-from node.rules.advice import advice_on
-from node.rules.description import differences, shown
-from node.rules.document import RulesDocument, RulesDocumentError, load_rules, read_tree
-from node.rules.trial import Trial, try_trade
+from node.base.toml_files import explain_errors
+from node.commands.options import AsJson, load_node_settings, make_console, print_json
+from node.commands.rules_tables import COLOURS, build_amounts_table, build_rules_table, build_steps_table
+from node.daemon.preflight import CheckSeverity, PreflightCheck
+from node.inspection.store_reader import open_reader
+from node.rules.description import describe_document, diff_rules
+from node.rules.document import RulesDocument, RulesDocumentError, load_rules, read_rules_toml
+from node.rules.lint import lint_rules
+from node.rules.trial import SampleTradeResult, calculate_sample_trade
 
 Document = Annotated[
     Path,
@@ -39,14 +39,14 @@ rules = typer.Typer(
 def show(file: Document, *, as_json: AsJson = False) -> None:
     """Show all rules of a document in words, with the defaults for those that it leaves out."""
     document = load_rules(file)
-    found = shown(document)
+    found = describe_document(document)
     if as_json:
         print_json(found)
         return
-    console = screen()
+    console = make_console()
     console.print(f"broker {document.broker}, investor {document.investor}")
     console.print(f"version {document.version}, for trades from {document.from_trade_date} on")
-    console.print(rules_table(found.rules))
+    console.print(build_rules_table(found.rules))
 
 
 @rules.command()
@@ -60,7 +60,7 @@ def check(file: Document, *, as_json: AsJson = False) -> None:
         print_json(found)
     else:
         _print_checks(found)
-    raise typer.Exit(FOUND if any(one.verdict is Verdict.ERROR for one in found) else 0)
+    raise typer.Exit(FOUND if any(one.verdict is CheckSeverity.ERROR for one in found) else 0)
 
 
 @rules.command()
@@ -75,18 +75,18 @@ def diff(
     A rule that one document leaves out and the other sets to its default does not differ. Exit code 1: there
     is at least one difference.
     """
-    found = differences(load_rules(old), load_rules(new))
+    found = diff_rules(load_rules(old), load_rules(new))
     if as_json:
         print_json(found)
     elif not found:
-        screen().print("no differences")
+        make_console().print("no differences")
     else:
         table = Table(box=None, pad_edge=False)
         for name in ("rule", "before", "after"):
             table.add_column(name, overflow="fold")
         for one in found:
             table.add_row(one.place, one.before or "-", one.after or "-")
-        screen().print(table)
+        make_console().print(table)
     raise typer.Exit(FOUND if found else 0)
 
 
@@ -120,7 +120,7 @@ def try_(
 
     Exit code 1: the trade cannot be calculated, and the output gives all reasons.
     """
-    found = try_trade(load_rules(file).rules, trade, remainder, *_master_data(node))
+    found = calculate_sample_trade(load_rules(file).rules, trade, remainder, *_master_data(node))
     if as_json:
         print_json(found)
     else:
@@ -128,35 +128,40 @@ def try_(
     raise typer.Exit(FOUND if found.problems else 0)
 
 
-def _checks_of_document(path: Path) -> list[Check]:
+def _checks_of_document(path: Path) -> list[PreflightCheck]:
     """List a document's errors by place; if there are none, a success line and any advice."""
     try:
-        document = RulesDocument.model_validate(read_tree(path))
+        document = RulesDocument.model_validate(read_rules_toml(path))
     except RulesDocumentError as error:
-        return [Check(subject="document", verdict=Verdict.ERROR, text=str(error))]
+        return [PreflightCheck(subject="document", verdict=CheckSeverity.ERROR, text=str(error))]
     except ValidationError as error:
-        faults = faults_of(error, RulesDocument)
-        return [Check(subject=place, verdict=Verdict.ERROR, text=text) for place, text in faults]
+        faults = explain_errors(error, RulesDocument)
+        return [
+            PreflightCheck(subject=place, verdict=CheckSeverity.ERROR, text=text) for place, text in faults
+        ]
     text = f"version {document.version}, for trades from {document.from_trade_date} on"
-    well = Check(subject="document", verdict=Verdict.OK, text=text)
-    advice = advice_on(document)
-    return [well, *(Check(subject=place, verdict=Verdict.WARNING, text=text) for place, text in advice)]
+    well = PreflightCheck(subject="document", verdict=CheckSeverity.OK, text=text)
+    advice = lint_rules(document)
+    return [
+        well,
+        *(PreflightCheck(subject=place, verdict=CheckSeverity.WARNING, text=text) for place, text in advice),
+    ]
 
 
 def _master_data(folder: Path | None) -> tuple[tuple[Calendar, ...], tuple[Market, ...]]:
     """The calendars and markets that a node's network has now; none where no node is named."""
     if folder is None:
         return (), ()
-    with reading(settings_in(folder)) as view:
+    with open_reader(load_node_settings(folder)) as view:
         return view.register.now.calendars, view.register.now.markets
 
 
-def _print_trial(found: Trial) -> None:
-    console = screen()
+def _print_trial(found: SampleTradeResult) -> None:
+    console = make_console()
     if found.calculation is not None:
-        console.print(figures_table(found.calculation))
+        console.print(build_amounts_table(found.calculation))
         console.print()
-        console.print(working_table(found.calculation))
+        console.print(build_steps_table(found.calculation))
     if found.settlement_date is not None:
         console.print(f"settlement date: {found.settlement_date}")
     for problem in found.problems:
@@ -164,10 +169,10 @@ def _print_trial(found: Trial) -> None:
         console.print(f"{problem.field}{value}: {problem.text}", style="red", soft_wrap=True)
 
 
-def _print_checks(found: list[Check]) -> None:
+def _print_checks(found: list[PreflightCheck]) -> None:
     table = Table(box=None, pad_edge=False)
     for name in ("", "place", "finding"):
         table.add_column(name, overflow="fold")
     for one in found:
         table.add_row(one.verdict.value, one.subject, one.text, style=COLOURS[one.verdict])
-    screen().print(table)
+    make_console().print(table)

@@ -10,26 +10,26 @@ from canonical.calculation.calculation import Calculation, Totals
 from canonical.calculation.working import Step
 from canonical.currencies import MINOR_UNITS
 from canonical.trade import FundFigures
-from node.daemon.preflight import Verdict
-from node.rules.description import RuleShown, gathered, number
+from node.daemon.preflight import CheckSeverity
+from node.rules.description import RuleDescription, format_number, group_compare_rules
 
-COLOURS = {Verdict.OK: "green", Verdict.WARNING: "yellow", Verdict.ERROR: "red"}
+COLOURS = {CheckSeverity.OK: "green", CheckSeverity.WARNING: "yellow", CheckSeverity.ERROR: "red"}
 _WHOLE_NUMBER = re.compile(r"(?<![\d.])\d{4,}")
 
 
-def rules_table(rules: Sequence[RuleShown]) -> Table:
+def build_rules_table(rules: Sequence[RuleDescription]) -> Table:
     """Build a table of all rules, marking those that are defaults."""
     table = Table(box=None, pad_edge=False)
     for name in ("rule", "what holds", ""):
         table.add_column(name, overflow="fold")
-    for rule in gathered(rules):
+    for rule in group_compare_rules(rules):
         table.add_row(
             rule.place, rule.text, "" if rule.stated else "by default", style=None if rule.stated else "dim"
         )
     return table
 
 
-def figures_table(found: Calculation) -> Table:
+def build_amounts_table(found: Calculation) -> Table:
     """Build a table of each fund's calculated amounts, with totals."""
     table = Table(box=None, pad_edge=False)
     table.add_column("")
@@ -40,12 +40,18 @@ def figures_table(found: Calculation) -> Table:
         table.add_column(str(name), justify="right")
     for fund in found.funds:
         table.add_row(
-            fund.account.code, number(fund.quantity), number(fund.price.value), *_money(fund, found.totals)
+            fund.account.code,
+            format_number(fund.quantity),
+            format_number(fund.price.value),
+            *_money(fund, found.totals),
         )
     table.add_section()
     block = found.block
     table.add_row(
-        "total", number(block.quantity), number(block.price.value), *_money(found.totals, found.totals)
+        "total",
+        format_number(block.quantity),
+        format_number(block.price.value),
+        *_money(found.totals, found.totals),
     )
     return table
 
@@ -63,7 +69,7 @@ def _amount(money: Money | None) -> str:
     return f"{money.amount:,.{MINOR_UNITS[money.currency]}f}" if money is not None else ""
 
 
-def working_table(found: Calculation) -> Table:
+def build_steps_table(found: Calculation) -> Table:
     """Build a table of the calculation steps: 56,910,000 x 0.001 = 56,910 -> 56,910 (down)."""
     table = Table(box=None, pad_edge=False)
     for name in ("", "step", "working", "exact", "figure", "rule"):
@@ -76,7 +82,7 @@ def working_table(found: Calculation) -> Table:
 def _cells(step: Step) -> list[str]:
     whose = step.account.code if step.account is not None else "block"
     name = f"fee: {step.kind}" if step.kind is not None else step.name.replace("_", " ")
-    return [whose, name, _grouped(step.of), _grouped(step.exact), number(step.rounded), step.rule]
+    return [whose, name, _grouped(step.of), _grouped(step.exact), format_number(step.rounded), step.rule]
 
 
 def _grouped(text: str) -> str:

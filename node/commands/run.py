@@ -4,9 +4,9 @@ from typing import Annotated
 
 import typer
 
-from node.base.logs import LogForm, LogLevel, configure_logging, take_over_errors
-from node.base.memory_dumps import write_no_core
-from node.commands.options import HERE, Folder, settings_in
+from node.base.core_dumps import disable_core_dumps
+from node.base.logs import LogFormat, LogLevel, capture_library_errors, configure_logging
+from node.commands.options import HERE, Folder, load_node_settings
 from node.daemon.process import serve
 
 
@@ -14,11 +14,11 @@ def run(
     folder: Folder = HERE,
     *,
     log: Annotated[
-        LogForm,
+        LogFormat,
         typer.Option(
             help="The form of the log on standard error. auto: readable on a terminal, JSON elsewhere."
         ),
-    ] = LogForm.AUTO,
+    ] = LogFormat.AUTO,
     log_level: Annotated[
         LogLevel, typer.Option(help="The lowest log level that is written.")
     ] = LogLevel.INFO,
@@ -30,6 +30,6 @@ def run(
     it is missing, such as the ledger's quorum or room on the disk; a restart may help.
     """
     configure_logging(log, log_level)
-    take_over_errors()
-    write_no_core()
-    raise typer.Exit(serve(settings_in(folder)))
+    capture_library_errors()
+    disable_core_dumps()
+    raise typer.Exit(serve(load_node_settings(folder)))

@@ -14,10 +14,10 @@ from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, T
 from node.audit.nightly import GENTLE_SHARE
 from node.audit.scrub import ScrubReport
 from node.audit.scrub import scrub as scrubbed
-from node.audit.scrub_following import following
+from node.audit.scrub_verifier import build_verifier
 from node.base.exit_codes import FOUND
-from node.commands.options import HERE, AsJson, Folder, print_json, screen, settings_in
-from node.network.loading import load_network
+from node.commands.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.network.loader import load_network
 from node.store.store import STORE_FILE, read_store
 
 _MEGABYTE = 1_000_000
@@ -41,15 +41,15 @@ def scrub(
     if as_json:
         print_json(found)
     else:
-        _print(screen(), found)
+        _print(make_console(), found)
     raise typer.Exit(FOUND if found.found else 0)
 
 
 def _scrubbed(folder: Path, progress: Callable[[int, int], None], *, gentle: bool) -> ScrubReport:
-    settings = settings_in(folder)
+    settings = load_node_settings(folder)
     network, path = load_network(settings.network_file), settings.data_folder / STORE_FILE
     with closing(read_store(path)) as connection:
-        open_block, follow = following(network, connection)
+        open_block, follow = build_verifier(network, connection)
         rest = _rest if gentle else _work_on
         return scrubbed(connection, open_block, follow=follow, progress=progress, rest=rest)
 

@@ -8,13 +8,13 @@ import typer
 
 from node.base.exit_codes import FOUND
 from node.commands.market_clock import MarketClock
-from node.commands.options import HERE, AsJson, Folder, print_json, screen, settings_in
-from node.commands.shadow_screen import print_report
-from node.inspection.view import reading
-from node.shadow.findings import Row
-from node.shadow.founding import make_shadow
-from node.shadow.report import shadow_report
-from node.shadow.spreadsheet import write_sheet
+from node.commands.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.commands.shadow_output import print_shadow_report
+from node.inspection.store_reader import open_reader
+from node.shadow.findings import DifferenceRow
+from node.shadow.node_setup import create_shadow
+from node.shadow.report import build_shadow_report
+from node.shadow.spreadsheet import write_differences
 
 FIRST_PORT = 14322
 TIMES = ["%Y-%m-%d", "%Y-%m-%dT%H:%M"]
@@ -85,8 +85,8 @@ def init(
     A shadow has no connection to any client and takes no part in the node's network. It reads copies of what
     clients sent, and of what the other system answered, from the folders that this command names.
     """
-    clients = make_shadow(folder, settings_in(of), client or (), port, plan)
-    console = screen()
+    clients = create_shadow(folder, load_node_settings(of), client or (), port, plan)
+    console = make_console()
     console.print(f"Made {folder}, in a network of its own. It answers nobody. Next:", soft_wrap=True)
     console.print(f"  yakujo run {folder}", soft_wrap=True)
     for one in clients:
@@ -110,17 +110,17 @@ def report(
     only one of the two systems has answered.
     """
     now = datetime.now(UTC)
-    rows: list[Row] = []
-    with reading(settings_in(folder)) as view:
+    rows: list[DifferenceRow] = []
+    with open_reader(load_node_settings(folder)) as view:
         clock = MarketClock(view.network.time_zone)
-        period = clock.meant(since) or datetime.fromtimestamp(0, UTC), clock.meant(until) or now
+        period = clock.localize(since) or datetime.fromtimestamp(0, UTC), clock.localize(until) or now
         note = rows.append if sheet is not None else lambda _: None
-        found = shadow_report(view, *period, client or (), without or (), note)
+        found = build_shadow_report(view, *period, client or (), without or (), note)
     if sheet is not None:
-        write_sheet(sheet, rows)
+        write_differences(sheet, rows)
     if as_json:
         print_json(found)
     else:
-        print_report(screen(), found)
+        print_shadow_report(make_console(), found)
     differs = any(one.differing or one.only_new or one.only_old or one.unreadable for one in found.clients)
     raise typer.Exit(FOUND if differs else 0)

@@ -5,11 +5,17 @@ from typing import Annotated
 
 import typer
 
-from node.commands.options import Folder, screen, settings_in
+from node.commands.options import Folder, load_node_settings, make_console
 from node.keys.files import load_keys
-from node.network.loading import read_network
-from node.setup.founding import own_signature, unsigned, with_file, with_signature, write_signature
-from node.setup.key_protection import protection
+from node.network.loader import read_network
+from node.setup.genesis import (
+    list_unsigned_founders,
+    sign_as_founder,
+    with_signature,
+    with_signature_file,
+    write_signature,
+)
+from node.setup.key_protection import load_key_protection
 from node.setup.node_folder import write_toml
 
 
@@ -29,16 +35,16 @@ def sign(
     Compare the printed id with the other founders over another channel. The command writes SP.signature.toml
     into FOLDER: give it to the other founders. A node runs once all founders have signed its network file.
     """
-    settings = settings_in(folder)
+    settings = load_node_settings(folder)
     network = read_network(settings.network_file)
-    screen().print(f"network id {network.id.hex()}")
-    keys = load_keys(settings.keys_folder, protection(settings))
-    own = own_signature(network, settings.sp, keys.signing)
+    make_console().print(f"network id {network.id.hex()}")
+    keys = load_keys(settings.keys_folder, load_key_protection(settings))
+    own = sign_as_founder(network, settings.sp, keys.signing)
     signed = with_signature(network, own.sp, own.signature)
     for path in signatures or ():
-        signed = with_file(signed, path)
+        signed = with_signature_file(signed, path)
     write_toml(settings.network_file, signed)
     write_signature(folder / f"{own.sp}.signature.toml", own)
-    missing = unsigned(signed)
+    missing = list_unsigned_founders(signed)
     rest = f"still to sign: {', '.join(missing)}" if missing else "all founders have signed"
-    screen().print(f"{settings.network_file}, {folder / own.sp}.signature.toml: {rest}", soft_wrap=True)
+    make_console().print(f"{settings.network_file}, {folder / own.sp}.signature.toml: {rest}", soft_wrap=True)

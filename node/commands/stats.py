@@ -10,15 +10,15 @@ from typing import Annotated
 import structlog
 import typer
 
-from node.audit.keys import own_keys
+from node.audit.keys import load_own_keys
 from node.base.exit_codes import FOUND
-from node.commands.options import HERE, AsJson, Folder, print_json, readable_settings, screen
-from node.commands.progress_bar import block_bar
-from node.commands.stats_screen import print_figures
-from node.inspection.view import View, reading
-from node.stats.compiling import Asked, assert_served, report
-from node.stats.replay_check import verified
+from node.commands.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
+from node.commands.progress_bar import progress_bar
+from node.commands.stats_output import print_stats
+from node.inspection.store_reader import StoreReader, open_reader
+from node.stats.replay_check import build_verified_report
 from node.stats.report import FiguresReport
+from node.stats.report_builder import StatsQuery, assert_served, build_report
 from node.stats.tables import write_csv
 from node.store.internal_errors import reporting_bugs
 from node.store.store import STORE_FILE
@@ -80,27 +80,27 @@ def stats(
     docs/operators/statistics.md explains each number. Exit code 0: done. 1: with --verify, the store differs
     from what the ledger gives. 2: the statistics could not be computed.
     """
-    settings = readable_settings(folder)
-    asked = Asked(by.time(), at, institution)
-    with reading(settings) as view, reporting_bugs(settings.data_folder, "counting statistics"):
+    settings = load_lenient_settings(folder)
+    asked = StatsQuery(by.time(), at, institution)
+    with open_reader(settings) as view, reporting_bugs(settings.data_folder, "counting statistics"):
         if institution is not None:
             assert_served(view.connection, view.network, settings.sp, institution)
-        found = _verified(view, asked) if verify else report(view.connection, view.network, asked)
+        found = _verified(view, asked) if verify else build_report(view.connection, view.network, asked)
         written = write_csv(found, sheets) if sheets is not None else []
         if as_json:
             print_json(found)
         else:
-            print_figures(screen(), view, found)
+            print_stats(make_console(), view, found)
             for path in written:
-                screen().print(f"written: {path}", soft_wrap=True)
+                make_console().print(f"written: {path}", soft_wrap=True)
     raise typer.Exit(FOUND if found.verification is not None and not found.verification.same else 0)
 
 
-def _verified(view: View, asked: Asked) -> FiguresReport:
+def _verified(view: StoreReader, asked: StatsQuery) -> FiguresReport:
     """Compute and verify the statistics at one ledger position, ignoring later entries."""
     # What a replay logs, the node has logged when it was new.
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
-    keys = own_keys(view.settings, is_own=True)
-    with block_bar(shown=sys.stderr.isatty()) as watcher:
+    keys = load_own_keys(view.settings, is_own=True)
+    with progress_bar(shown=sys.stderr.isatty()) as watcher:
         path = view.settings.data_folder / STORE_FILE
-        return asyncio.run(verified(path, view.network, keys, asked, watcher))
+        return asyncio.run(build_verified_report(path, view.network, keys, asked, watcher))

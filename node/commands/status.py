@@ -7,13 +7,13 @@ from rich.table import Table
 from node.audit.scrub import ScrubReport
 from node.base.exit_codes import FOUND, LACKS_CONTRACT
 from node.commands.market_clock import MarketClock
-from node.commands.options import HERE, AsJson, Folder, print_json, screen
-from node.contracts.waiting import NodeState
-from node.inspection.status import NodeStatus, status_of
-from node.inspection.view import reading
-from node.inspection.wrong_files import wrong_files
+from node.commands.options import HERE, AsJson, Folder, make_console, print_json
+from node.contracts.matching_status import NodeState
+from node.inspection.config_errors import list_config_errors
+from node.inspection.status import NodeStatus, read_node_status
+from node.inspection.store_reader import open_reader
 from node.setup.node_folder import NODE_FILE
-from node.setup.settings import load_readable
+from node.setup.settings import load_valid_settings
 
 
 def status(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
@@ -23,20 +23,20 @@ def status(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     0: all is well. 1: something needs your attention. 2: there is no such node, or its node.toml is wrong. 3:
     the node runs but matches nothing, because it lacks the matching version (contract) that the output names.
     """
-    settings, unreadable = load_readable(folder / NODE_FILE)
-    with reading(settings) as view:
-        found = status_of(view, wrong_files(view, unreadable))
+    settings, unreadable = load_valid_settings(folder / NODE_FILE)
+    with open_reader(settings) as view:
+        found = read_node_status(view, list_config_errors(view, unreadable))
         clock = MarketClock(view.network.time_zone)
     if as_json:
         print_json(found)
     else:
-        show(found, clock, screen())
+        print_status(found, clock, make_console())
     if found.state is NodeState.LACKS_CONTRACT:
         raise typer.Exit(LACKS_CONTRACT)
     raise typer.Exit(FOUND if found.findings else 0)
 
 
-def show(found: NodeStatus, clock: MarketClock, console: Console) -> None:
+def print_status(found: NodeStatus, clock: MarketClock, console: Console) -> None:
     """Print a node's status: ledger, members, clients, sessions, votes and findings."""
     table = Table(show_header=False, box=None, pad_edge=False)
     for name, value in _lines(found, clock):

@@ -5,10 +5,10 @@ from typing import Annotated
 
 import typer
 
-from node.commands.options import HERE, PATIENCE, AsJson, Folder, NoWait, Wait, settings_in
-from node.commands.told import submit_all_and_tell
+from node.commands.governance_submit import submit_all_and_exit
+from node.commands.options import HERE, PATIENCE, AsJson, Folder, NoWait, Wait, load_node_settings
 from node.governance.statements import read_opening, read_statements
-from node.network.loading import load_network
+from node.network.loader import load_network
 
 
 def submit(
@@ -34,6 +34,6 @@ def submit(
     Any member can submit it: the institution's signature counts, not the member's. Exit code 1: the statement
     does not count, or is not on the ledger yet.
     """
-    settings, acts = settings_in(folder), read_statements(file)
+    settings, acts = load_node_settings(folder), read_statements(file)
     opened = read_opening(document, load_network(settings.network_file).id) if document is not None else None
-    submit_all_and_tell(settings, acts, 0 if no_wait else wait, as_json=as_json, document=opened)
+    submit_all_and_exit(settings, acts, 0 if no_wait else wait, as_json=as_json, document=opened)

@@ -11,14 +11,13 @@ from rich.console import Console
 from rich.table import Table
 
 from adapters.messages import render
+from node.commands.line_wrapping import WrappedText
 from node.commands.market_clock import MarketClock
-from node.commands.options import HERE, AsJson, Folder, print_json, readable_settings, screen
-from node.commands.plain_table import on_one_line
-from node.commands.sentence import Sentence
-from node.inspection.view import View, reading
-from node.overview.telling import EARLIER_MAX
-from node.overview.telling import today as told_today
-from node.overview.today import Acts, OpenCause, Today, Words
+from node.commands.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
+from node.commands.plain_table import escape_controls
+from node.inspection.store_reader import StoreReader, open_reader
+from node.overview.day_summary import EARLIER_MAX, summarize_day
+from node.overview.models import Acts, OpenCause, Today, Words
 from node.setup.settings import SettingsError
 from node.trade_index.index import TradeIndex
 
@@ -62,19 +61,19 @@ def today(
 
     Trades with the same cause are grouped together. `yakujo why` explains a single one.
     """
-    settings = readable_settings(folder)
-    with TradeIndex(settings.data_folder) as index, reading(settings) as view:
+    settings = load_lenient_settings(folder)
+    with TradeIndex(settings.data_folder) as index, open_reader(settings) as view:
         asked = day.date() if day is not None else None
         found = [
-            told_today(view, index, lei, asked, datetime.now(UTC), seconds_max=FILLING_MAX)
-            for lei in served(view, institution)
+            summarize_day(view, index, lei, asked, datetime.now(UTC), seconds_max=FILLING_MAX)
+            for lei in list_served_leis(view, institution)
         ]
         earlier = [index.open_before(one.institution_lei, one.day, 1) for one in found]
         clock = MarketClock(view.network.time_zone)
     if as_json:
         print_json(found)
         return
-    console, language = narrow_screen(), terminal_language(japanese=japanese)
+    console, language = make_narrow_console(), terminal_language(japanese=japanese)
     if not found:
         console.print("this SP serves no institution")
     for number, (one, before) in enumerate(zip(found, earlier, strict=True)):
@@ -90,7 +89,7 @@ def terminal_language(*, japanese: bool | None) -> str:
     return "ja" if re.match(r"ja(?![a-z])", next(filter(None, set_to), "")) else "en"
 
 
-def served(view: View, name: str | None) -> list[str]:
+def list_served_leis(view: StoreReader, name: str | None) -> list[str]:
     """List the LEIs of the institutions served, or only of the one `name` matches. Raises SettingsError."""
     known = view.register.now.by_lei
     leis = sorted(view.register.served_by(view.settings.sp), key=lambda lei: known[lei].name)
@@ -103,22 +102,22 @@ def served(view: View, name: str | None) -> list[str]:
     return chosen
 
 
-def narrow_screen() -> Console:
+def make_narrow_console() -> Console:
     """Create a console of at most 80 columns, for readable prose."""
-    console = screen()
+    console = make_console()
     console.width = min(console.width, WIDTH_MAX)
     return console
 
 
-def said(words: Words, language: str) -> str:
+def choose_translation(words: Words, language: str) -> str:
     """Return a text in the requested language, with control characters escaped."""
-    return on_one_line(words.ja if language == "ja" else words.en)
+    return escape_controls(words.ja if language == "ja" else words.en)
 
 
 def _print(console: Console, one: Today, clock: MarketClock, earlier: date | None, language: str) -> None:
     """Print one institution's day. earlier: the latest earlier trade date with open trades."""
-    console.print(on_one_line(one.institution), style="dim")
-    console.print(Sentence(said(one.headline, language), "bold"))
+    console.print(escape_controls(one.institution), style="dim")
+    console.print(WrappedText(choose_translation(one.headline, language), "bold"))
     console.print(_when(one, clock, language), style="dim")
     waiting = [cause for cause in one.causes if cause.acts is Acts.THEY]
     needing = [cause for cause in one.causes if cause.acts is not Acts.THEY]
@@ -135,7 +134,7 @@ def _print(console: Console, one: Today, clock: MarketClock, earlier: date | Non
             console.print(_table(causes, language))
     for line in _below(one, earlier, language):
         console.print()
-        console.print(Sentence(line))
+        console.print(WrappedText(line))
 
 
 def _when(one: Today, clock: MarketClock, language: str) -> str:
@@ -151,21 +150,21 @@ def _table(causes: Sequence[OpenCause], language: str) -> Table:
     table.add_column(justify="right", no_wrap=True)
     table.add_column(overflow="fold")
     for cause in causes:
-        table.add_row(str(cause.count), Sentence(said(cause.title, language), "bold"))
-        table.add_row("", Sentence(said(cause.text, language)))
+        table.add_row(str(cause.count), WrappedText(choose_translation(cause.title, language), "bold"))
+        table.add_row("", WrappedText(choose_translation(cause.text, language)))
         if cause.step is not None:
-            table.add_row("", Sentence(said(cause.step, language), "green"))
+            table.add_row("", WrappedText(choose_translation(cause.step, language), "green"))
         if cause.rows and (
             cause.count > 1 or cause.step is None or (cause.rows[0].reference or "") not in cause.step.en
         ):
-            table.add_row("", Sentence(references_of(cause, language), "dim"))
+            table.add_row("", WrappedText(format_references(cause, language), "dim"))
     return table
 
 
-def references_of(cause: OpenCause, language: str) -> str:
+def format_references(cause: OpenCause, language: str) -> str:
     """Format the first few references of a break's trades, for use with `yakujo why`."""
     names = list(dict.fromkeys(row.reference or row.trade for row in cause.rows))
-    shown = ", ".join(map(on_one_line, names[:REFERENCES_MAX]))
+    shown = ", ".join(map(escape_controls, names[:REFERENCES_MAX]))
     every = cause.count if cause.more else len(names)
     more = every - min(len(names), REFERENCES_MAX)
     return render(language, "and_more", names=shown, count=more) if more > 0 else shown

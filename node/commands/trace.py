@@ -6,15 +6,15 @@ from typing import Annotated
 
 import typer
 
-from node.base.private_file import named
+from node.base.private_file import name_file_in_errors
 from node.commands.market_clock import MarketClock
-from node.commands.options import HERE, AsJson, Folder, print_json, readable_settings, screen
-from node.commands.trace_answer import print_answer, print_course
-from node.commands.trace_screen import print_trace
-from node.inspection.refused import told_of
+from node.commands.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
+from node.commands.trace_detail import print_trace
+from node.commands.trace_summary import print_timeline, print_trace_summary
+from node.inspection.rejections import read_rejection_texts
+from node.inspection.store_reader import open_reader
+from node.inspection.trade_trace import iter_raw_files
 from node.inspection.trade_trace import trace as traced
-from node.inspection.trade_trace import whole_bytes
-from node.inspection.view import reading
 
 
 def trace(
@@ -50,25 +50,25 @@ def trace(
     With --full it shows each message as it arrived and as it was read, its entry number on the ledger, the
     results, and each answer that a client received. Exit code 2: nothing has this name.
     """
-    with reading(readable_settings(folder)) as view:
+    with open_reader(load_lenient_settings(folder)) as view:
         found = traced(view, name)
         clock = MarketClock(view.network.time_zone)
-        refusals = told_of(view, [said.source for said in found.messages])
+        refusals = read_rejection_texts(view, [said.source for said in found.messages])
         if save is not None:
-            _save(whole_bytes(view, found), save)
+            _save(iter_raw_files(view, found), save)
     if as_json:
         print_json(found)
         return
-    console = screen()
-    print_answer(console, found, refusals)
+    console = make_console()
+    print_trace_summary(console, found, refusals)
     if full or canonical:
         print_trace(console, found, clock, in_full=canonical)
     else:
-        print_course(console, found, clock)
+        print_timeline(console, found, clock)
 
 
 def _save(files: Iterable[tuple[str, bytes]], folder: Path) -> None:
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     for name, raw in files:
-        with named(folder / name):
+        with name_file_in_errors(folder / name):
             (folder / name).write_bytes(raw)

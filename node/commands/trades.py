@@ -12,10 +12,10 @@ from rich.table import Table
 
 from canonical.answer_text import awaited_text
 from canonical.result import TradeStatus
-from node.commands.options import HERE, AsJson, Folder, print_json, readable_settings, screen
-from node.inspection.trade_trace import as_text
+from node.commands.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
+from node.inspection.store_reader import open_reader
+from node.inspection.trade_trace import escape_non_utf8
 from node.inspection.trades import TradeRow, list_trades
-from node.inspection.view import reading
 
 SHOWN_MAX = 2
 WIDEST = 10_000  # characters, of a table that nothing narrows
@@ -66,12 +66,12 @@ def trades(
 
     In a narrow window a trade takes up to four lines.
     """
-    with reading(readable_settings(folder)) as view:
-        rows = list_trades(view, status or (), as_text(reference) if reference else reference, limit)
+    with open_reader(load_lenient_settings(folder)) as view:
+        rows = list_trades(view, status or (), escape_non_utf8(reference) if reference else reference, limit)
     if as_json:
         print_json(rows)
         return
-    console = screen()
+    console = make_console()
     if not rows:
         console.print("no trades")
         return
@@ -87,7 +87,7 @@ def print_trades(console: Console, rows: list[TradeRow]) -> None:
 
     Redirected output has one line per trade.
     """
-    table = trade_table(rows)
+    table = build_trade_table(rows)
     width = Measurement.get(console, console.options.update(max_width=WIDEST), table).maximum
     if not console.is_terminal:
         console.width = max(console.width, width)
@@ -96,7 +96,7 @@ def print_trades(console: Console, rows: list[TradeRow]) -> None:
         return
     for row in rows:
         console.print(
-            f"{row.trade}  {row.status}  {deal_of(row)}", style=MARKS.get(row.status), soft_wrap=True
+            f"{row.trade}  {row.status}  {format_deal(row)}", style=MARKS.get(row.status), soft_wrap=True
         )
         for line in _below(row, console.width - 2):
             console.print(f"  {line}", soft_wrap=True)
@@ -113,7 +113,7 @@ def _below(row: TradeRow, width: int) -> Iterator[str]:
         yield found
 
 
-def deal_of(row: TradeRow) -> str:
+def format_deal(row: TradeRow) -> str:
     """Format a trade's terms: "buy 30,000 of 7203 at 2845.5 on 2026-11-20"."""
     quantity = f"{Decimal(row.quantity):,} of " if row.quantity else ""
     price = f" at {row.price}" if row.price else ""
@@ -127,7 +127,7 @@ def _open(row: TradeRow) -> str:
     return awaited_text(row.waiting.of, row.waiting.until) if row.waiting else ""
 
 
-def trade_table(rows: list[TradeRow]) -> Table:
+def build_trade_table(rows: list[TradeRow]) -> Table:
     """Build a table with one row per trade."""
     table = Table(box=None, pad_edge=False)
     for name in ("trade", "status", "side", "security", "quantity", "price", "trade date", "funds", "broker"):

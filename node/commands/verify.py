@@ -10,25 +10,25 @@ from rich.table import Table
 
 from node.base.exit_codes import FOUND
 from node.commands.market_clock import MarketClock
-from node.commands.options import AsJson, print_json, screen
-from node.ledger.checkpoint import NoteInvalidError, VerifierKey, verifier_key
-from node.network.loading import load_network
+from node.commands.options import AsJson, make_console, print_json
+from node.ledger.checkpoint import SignedNoteError, VerifierKey, parse_verifier_key
+from node.network.loader import load_network
 from node.network.network_file import Network
-from node.proofs.check import Refutation, Verdict, listed
+from node.proofs.check import ProofVerdict, Refutation, join_names
 from node.proofs.check import verify as verified
 from node.proofs.disclosure import (
     DisclosedVerdict,
+    DisclosureFailure,
     DisclosureInvalidError,
-    FalseDisclosure,
-    said_by,
-    with_said,
+    attach_content,
+    read_proven_content,
 )
-from node.proofs.keys import StrangeKeyError
+from node.proofs.keys import NonMemberKeyError
 from node.proofs.proof import PROOF_BYTES_MAX, ProofInvalidError, read_proof
 from node.sealing.document import OPENING_BYTES_MAX
 from node.setup.settings import SettingsError
 
-Found: TypeAlias = Verdict | Refutation | FalseDisclosure
+Found: TypeAlias = ProofVerdict | Refutation | DisclosureFailure
 Key = Annotated[
     Path | None,
     typer.Option(
@@ -98,12 +98,12 @@ def _found(
     try:
         proof = read_proof(raw)
         verdict = verified(proof, network, vkeys=keys, at_least=at_least)
-        return verdict if key is None else with_said(verdict, said_by(proof, key))
+        return verdict if key is None else attach_content(verdict, read_proven_content(proof, key))
     except ProofInvalidError as error:
         return Refutation(reason=error.reason, text=str(error))
     except DisclosureInvalidError as error:
-        return FalseDisclosure(text=str(error))
-    except StrangeKeyError as error:
+        return DisclosureFailure(text=str(error))
+    except NonMemberKeyError as error:
         raise SettingsError(f"--vkey: {error}") from error
 
 
@@ -114,14 +114,14 @@ def _read(file: Path, limit: int) -> bytes:
 
 def _keys(texts: Iterable[str]) -> list[VerifierKey]:
     try:
-        return [verifier_key(text) for text in texts]
-    except NoteInvalidError as error:
+        return [parse_verifier_key(text) for text in texts]
+    except SignedNoteError as error:
         raise SettingsError(f"--vkey: {error}") from error
 
 
 def _print(found: Found, clock: MarketClock) -> None:
-    console = screen()
-    if isinstance(found, Refutation | FalseDisclosure):
+    console = make_console()
+    if isinstance(found, Refutation | DisclosureFailure):
         what = (
             "proof is not valid"
             if isinstance(found, Refutation)
@@ -139,17 +139,17 @@ def _print(found: Found, clock: MarketClock) -> None:
         console.print(f"What it says, opened with its own key:\n{said}", soft_wrap=True)
 
 
-def _sentence(found: Verdict, clock: MarketClock) -> str:
+def _sentence(found: ProofVerdict, clock: MarketClock) -> str:
     place = f"entry {found.index + 1} of block {found.block} of {found.sp}"
     when = f" at {clock.at(found.block_time)} by its clock" if found.block_time else ""
-    signers = listed(sorted({one.sp for one in found.cosigners if one.counted}))
+    signers = join_names(sorted({one.sp for one in found.cosigners if one.counted}))
     return (
         f"The proof is valid: entry number {found.position} of network {found.network}, {place}{when}, "
         f"is under the root that {signers} signed."
     )
 
 
-def _lines(found: Verdict, clock: MarketClock) -> list[tuple[str, str]]:
+def _lines(found: ProofVerdict, clock: MarketClock) -> list[tuple[str, str]]:
     """Return the proof's details, for readers who compare them."""
     signed = [
         (
@@ -164,5 +164,5 @@ def _lines(found: Verdict, clock: MarketClock) -> list[tuple[str, str]]:
         ("root", f"{found.root}, of {found.size} entries"),
         ("times", f"in {clock.time_zone}"),
         *signed,
-        ("needed", f"{found.needed} of {listed(found.members)}"),
+        ("needed", f"{found.needed} of {join_names(found.members)}"),
     ]

@@ -5,10 +5,10 @@ from typing import Annotated
 
 import typer
 
-from node.commands.options import HERE, PATIENCE, AsJson, Folder, NoWait, Wait, settings_in
-from node.commands.told import submit_and_tell
+from node.commands.governance_submit import submit_and_exit
+from node.commands.options import HERE, PATIENCE, AsJson, Folder, NoWait, Wait, load_node_settings
 from node.network.act import AdmitMember, RemoveMember, ReplaceMemberKey
-from node.setup.cards import load_card, sp_name
+from node.setup.cards import load_card, validate_sp_name
 
 Card = Annotated[Path, typer.Argument(metavar="CARD", help="The SP's member.toml.", show_default=False)]
 
@@ -28,7 +28,7 @@ def admit(
     ledger yet.
     """
     act = AdmitMember(member=load_card(card).member)
-    submit_and_tell(settings_in(folder), act, 0 if no_wait else wait, as_json=as_json)
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
 
 
 def remove(
@@ -45,8 +45,8 @@ def remove(
     Before a node votes against its own SP, the command asks whoever sits at a terminal. Exit code 1: the vote
     does not count, or is not on the ledger yet.
     """
-    act = RemoveMember(sp=sp_name(sp))
-    submit_and_tell(settings_in(folder), act, 0 if no_wait else wait, as_json=as_json)
+    act = RemoveMember(sp=validate_sp_name(sp))
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
 
 
 def replace_key(
@@ -68,4 +68,4 @@ def replace_key(
     """
     member = load_card(card).member
     act = ReplaceMemberKey(sp=member.sp, signing_key=member.signing_key)
-    submit_and_tell(settings_in(folder), act, 0 if no_wait else wait, as_json=as_json)
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)

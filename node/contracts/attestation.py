@@ -18,10 +18,10 @@ from pydantic import Field, TypeAdapter
 from canonical.base import Canonical
 from canonical.encoding import canonical_bytes, from_canonical_bytes
 from canonical.identifiers import Lei
-from node.keys.node_keys import signing_public_key
+from node.keys.node_keys import parse_signing_key
 from node.network.network_file import Delegation
-from node.register.register import Register
-from node.sealing.sealing import DaySecret
+from node.register.state import NetworkState
+from node.sealing.cipher import DaySecret
 
 ITEMS_MAX = 1_000
 Digest = Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
@@ -57,7 +57,7 @@ ATTESTATION: TypeAdapter[Attestation] = TypeAdapter(Attestation)
 
 
 @dataclass(frozen=True, slots=True)
-class WrittenDecision:
+class SerializedDecision:
     """The serialized outcomes and state changes of matching one entry. A None change is a deletion.
 
     Index records are left out (canonical.contracts.is_list).
@@ -67,7 +67,7 @@ class WrittenDecision:
     changes: Mapping[str, str | None]
 
 
-def decision_digest(contract: str, written: WrittenDecision) -> str:
+def decision_digest(contract: str, written: SerializedDecision) -> str:
     """Return the SHA-256, in hex, of one entry's matching outcomes and state changes."""
     parts = list(written.outcomes)
     for key, text in sorted(written.changes.items()):
@@ -78,7 +78,7 @@ def decision_digest(contract: str, written: WrittenDecision) -> str:
     return hashlib.sha256(b"".join(told)).hexdigest()
 
 
-def attestation(
+def build_attestation(
     contract: str,
     items: Iterable[tuple[int, str]],
     secret: DaySecret,
@@ -101,7 +101,7 @@ def attestation(
 
 
 def read_attestation(
-    raw: bytes, secret: DaySecret, sp: str, position: int, register: Register
+    raw: bytes, secret: DaySecret, sp: str, position: int, register: NetworkState
 ) -> Attestation:
     """Parse a provider's decrypted attestation and check signatures. Raises AttestationInvalidError."""
     try:
@@ -123,7 +123,7 @@ def _check(one: InstitutionSignature, statement: bytes, sp: str, delegation: Del
         raise AttestationInvalidError(f"{sp} attests for an institution that it does not act for")
     try:
         signature = base64.b64decode(one.signature, validate=True)
-        signing_public_key(delegation.signing_key).verify(signature, statement)
+        parse_signing_key(delegation.signing_key).verify(signature, statement)
     except (InvalidSignature, binascii.Error, ValueError) as error:
         raise AttestationInvalidError(f"not signed by the key that {sp} has for the institution") from error
 

@@ -10,23 +10,23 @@ from canonical.hearing import Copied, copies, unheard_of
 from canonical.message import Affirmation, ChangeResponse, Message, Role
 from canonical.result import Result
 from canonical.submission import Submission
-from node.outbound.earlier_messages import Waited, nothing_waited
-from node.store import said_table
+from node.outbound.earlier_messages import WithheldCheck, nothing_withheld
+from node.store import decrypted_table
 
 
-def copies_of(
+def find_released_copies(
     connection: sqlite3.Connection, view: View, decision: Decision, submission: Submission, contract: str
-) -> tuple[list[Copied], Waited]:
+) -> tuple[list[Copied], WithheldCheck]:
     """Return the copies that an accepted entry releases, and a check for what was withheld before.
 
     view: the state before the entry. contract: the matching version's name. A request to change an agreed
     trade is copied at once, as both parties have already submitted.
     """
     submission = _without_own_block(submission)
-    if contract not in SPEAKING_FIRST or asks(decision):
+    if contract not in SPEAKING_FIRST or is_change_request(decision):
         first = submission.messages[0]
         other = Role.INVESTOR if submission.sender == first.broker.lei else Role.BROKER
-        return [Copied(other, submission.messages, submission.source)], nothing_waited
+        return [Copied(other, submission.messages, submission.source)], nothing_withheld
     kept = {key: view(key) for key in decision.changes if key.endswith("/heard")}
 
     def before(key: str) -> Canonical | None:
@@ -44,7 +44,7 @@ def _without_own_block(submission: Submission) -> Submission:
     return submission.model_copy(update={"messages": tuple(new)}) if consents else submission
 
 
-def asks(decision: Decision) -> bool:
+def is_change_request(decision: Decision) -> bool:
     """Return whether a matched entry only requests a change of an agreed trade."""
     return any(isinstance(each, Result) and each.change is not None for each in decision.outcomes)
 
@@ -52,5 +52,5 @@ def asks(decision: Decision) -> bool:
 def _said(connection: sqlite3.Connection, like: Message, raw: str) -> tuple[Message, ...]:
     """What a raw message has said in the relationship of another."""
     sides = like.broker.lei, like.investor.lei
-    found = (message for one in said_table.submissions_of(connection, raw) for message in one.messages)
+    found = (message for one in decrypted_table.submissions_of(connection, raw) for message in one.messages)
     return tuple(message for message in found if (message.broker.lei, message.investor.lei) == sides)

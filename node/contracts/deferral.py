@@ -17,15 +17,15 @@ from collections.abc import Collection, Iterator
 from typing import Any, NamedTuple
 
 from adapters.messages import CodedText
-from node.contracts.versions import Contract, Versions
+from node.contracts.versions import MatchingVersion, VersionSelector
+from node.network.act_descriptions import short_contract
 from node.network.act_votes import ActivateContract
-from node.network.act_words import short_contract
 from node.register.contract_history import ContractHistory
 from node.register.proposals import Proposals
-from node.sealing.sealing import DaySecret
+from node.sealing.cipher import DaySecret
 from node.store.alarms import clear_alarm, raise_alarm
 from node.store.set_aside import WorkKind, list_failed, remove
-from node.store.store import each
+from node.store.store import fetch_all
 
 MISSING, STOPPED = "contract/missing", "contract/stopped"
 
@@ -47,10 +47,10 @@ class DeferredEntry(NamedTuple):
     day: datetime.date | None
 
 
-class Deferral:
+class DeferralQueue:
     """Tracks ledger entries that cannot be matched yet, and held relationships. Writer thread only."""
 
-    def __init__(self, history: ContractHistory, versions: Versions) -> None:
+    def __init__(self, history: ContractHistory, versions: VersionSelector) -> None:
         self._history = history
         self.versions = versions
         self._count = 0
@@ -69,7 +69,7 @@ class Deferral:
         """The name or id of the matching version for the next entry; None if matching is stopped."""
         return self._told[0] if self._told is not None else None
 
-    def learn_stored(self, connection: sqlite3.Connection) -> None:
+    def load_stored(self, connection: sqlite3.Connection) -> None:
         """Load the number of deferred entries from the store, and clear all holds."""
         (self._count,) = connection.execute("SELECT COUNT(*) FROM deferred").fetchone()
         self.release(connection)
@@ -102,7 +102,7 @@ class Deferral:
             if failed.item.kind is WorkKind.MATCHING:
                 remove(connection, failed.item)
 
-    def contract(self, position: int) -> Contract | None:
+    def contract(self, position: int) -> MatchingVersion | None:
         """Return the matching version for the entry at a position; None if it must be deferred."""
         return None if self.is_waiting else self.versions.at(position)
 
@@ -116,7 +116,9 @@ class Deferral:
         """Record the destruction of an institution's day as deferred."""
         self._keep(connection, DeferredEntry(position, None, late=False, institution=lei, day=day))
 
-    def ready(self, connection: sqlite3.Connection, count: int) -> Iterator[tuple[DeferredEntry, Contract]]:
+    def pop_ready(
+        self, connection: sqlite3.Connection, count: int
+    ) -> Iterator[tuple[DeferredEntry, MatchingVersion]]:
         """Remove and yield, in order, up to `count` deferred entries that can now be applied."""
         for position, key_id, late, institution, day in self._not_held(connection, count):
             contract = self.versions.at(position)
@@ -127,7 +129,7 @@ class Deferral:
             on = datetime.date.fromisoformat(day) if day is not None else None
             yield DeferredEntry(position, key_id, bool(late), institution, on), contract
 
-    def watch(self, connection: sqlite3.Connection, size: int) -> None:
+    def update_alarms(self, connection: sqlite3.Connection, size: int) -> None:
         """Raise or clear the alarms for stopped matching and for a missing matching version."""
         chosen = self._history.at(size)
         first = [row[0] for row in self._not_held(connection, 1)] if self.is_waiting else []
@@ -151,7 +153,7 @@ class Deferral:
             clear_alarm(connection, MISSING)
 
     def _not_held(self, connection: sqlite3.Connection, count: int) -> list[Any]:
-        return each(connection, _NOT_HELD, json.dumps(list(self._held_positions)), count)
+        return fetch_all(connection, _NOT_HELD, json.dumps(list(self._held_positions)), count)
 
     def _keep(self, connection: sqlite3.Connection, one: DeferredEntry) -> None:
         day = one.day.isoformat() if one.day is not None else None
@@ -168,13 +170,15 @@ def is_deferred(connection: sqlite3.Connection, position: int, key_id: bytes) ->
     return row is not None and row[0] == key_id
 
 
-def deferred_shreds(connection: sqlite3.Connection) -> frozenset[tuple[str, datetime.date]]:
+def list_deferred_shreds(connection: sqlite3.Connection) -> frozenset[tuple[str, datetime.date]]:
     """Return the institutions and days whose destruction is deferred."""
     query = "SELECT institution, day FROM deferred WHERE institution IS NOT NULL"
-    return frozenset((lei, datetime.date.fromisoformat(day)) for lei, day in each(connection, query))
+    return frozenset((lei, datetime.date.fromisoformat(day)) for lei, day in fetch_all(connection, query))
 
 
-def lacking_soon(history: ContractHistory, ids: Collection[str], size: int) -> Iterator[CodedText]:
+def warn_of_scheduled_versions(
+    history: ContractHistory, ids: Collection[str], size: int
+) -> Iterator[CodedText]:
     """Yield a warning for each matching version scheduled for later that is not among `ids`."""
     for chosen in history.all:
         if chosen.since > size and chosen.contract is not None and chosen.contract not in ids:
@@ -184,7 +188,7 @@ def lacking_soon(history: ContractHistory, ids: Collection[str], size: int) -> I
             )
 
 
-def lacking_if_decided(proposals: Proposals, ids: Collection[str]) -> Iterator[CodedText]:
+def warn_of_proposed_versions(proposals: Proposals, ids: Collection[str]) -> Iterator[CodedText]:
     """Yield a warning for each matching version under vote that is not among `ids`."""
     for proposal in proposals.open:
         if isinstance(proposal.act, ActivateContract) and proposal.act.contract not in ids:

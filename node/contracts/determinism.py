@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
 
-from node.contracts.identity import PACKAGE, all_sources
+from node.contracts.identity import PACKAGE, list_version_sources
 
 JUDGED = "f26e843c1fafdc62d4713a3bfd8b971f84ca1c6abd7d43e4b5fa105b121b0524"
 """The digest of the pure layer's sources that the tests have judged: it changes with each of them."""
@@ -47,7 +47,7 @@ CHANGING_METHODS = frozenset(
 
 
 @dataclass(frozen=True, slots=True)
-class SourceFault:
+class DeterminismViolation:
     """A source line that may compute differently between nodes. what: the fault and its remedy."""
 
     file: str
@@ -62,7 +62,7 @@ Found = Iterator[tuple[int, str]]
 """Lines, and what stands there."""
 
 
-def is_judged(package: Path = PACKAGE) -> bool:
+def are_sources_checked(package: Path = PACKAGE) -> bool:
     """Return whether the pure layer's sources are byte for byte those that the tests have checked."""
     return digest_of_sources(package) == JUDGED
 
@@ -76,21 +76,21 @@ def digest_of_sources(package: Path = PACKAGE) -> str:
     return digest.hexdigest()
 
 
-def contract_findings(*names: str, package: Path = PACKAGE) -> Iterator[SourceFault]:
+def lint_versions(*names: str, package: Path = PACKAGE) -> Iterator[DeterminismViolation]:
     """Yield the determinism violations in matching versions ("matching/1") and all that they import."""
-    for path in all_sources(names, package):
+    for path in list_version_sources(names, package):
         file = path.relative_to(package.parent).as_posix()
-        for line, what in findings(ast.parse(path.read_bytes()), is_contract="contracts" in path.parts):
-            yield SourceFault(file, line, what)
+        for line, what in lint_module(ast.parse(path.read_bytes()), is_contract="contracts" in path.parts):
+            yield DeterminismViolation(file, line, what)
 
 
-def findings(tree: ast.Module, *, is_contract: bool) -> Found:
+def lint_module(tree: ast.Module, *, is_contract: bool) -> Found:
     """Yield one module's violations as (line, text). is_contract: also apply the stricter rules."""
     for rule in (*RULES, *(CONTRACT_RULES if is_contract else ())):
         yield from rule(tree)
 
 
-def imports(tree: ast.Module) -> Found:
+def check_imports(tree: ast.Module) -> Found:
     """Report imports outside the allow-list, which could depend on the machine."""
     for node in _nodes(tree):
         if not isinstance(node, ast.Import | ast.ImportFrom):
@@ -103,7 +103,7 @@ def imports(tree: ast.Module) -> Found:
                 yield node.lineno, f"imports {name}: what a contract needs to know must stand on the ledger"
 
 
-def floats(tree: ast.Module) -> Found:
+def check_floats(tree: ast.Module) -> Found:
     """Report floats, which round differently from the agreed decimal rules."""
     for node in _nodes(tree):
         if isinstance(node, ast.Constant) and isinstance(node.value, float | complex):
@@ -112,7 +112,7 @@ def floats(tree: ast.Module) -> Found:
             yield node.lineno, "float: use Decimal"
 
 
-def impure_calls(tree: ast.Module) -> Found:
+def check_impure_calls(tree: ast.Module) -> Found:
     """Report uses of clocks, files, object addresses and hashes that vary between processes."""
     for node in _nodes(tree):
         match node:
@@ -122,7 +122,7 @@ def impure_calls(tree: ast.Module) -> Found:
                 yield line, f".{name}: time comes from the entry alone"
 
 
-def set_order(tree: ast.Module) -> Found:
+def check_set_order(tree: ast.Module) -> Found:
     """Report iteration over a set, whose order varies between nodes."""
     sets = {name for found in _nodes(tree) for name in _set_names(found)}
     for found in _nodes(tree):
@@ -131,14 +131,14 @@ def set_order(tree: ast.Module) -> Found:
                 yield each.lineno, "iterates over a set: sort it first"
 
 
-def division(tree: ast.Module) -> Found:
+def check_division(tree: ast.Module) -> Found:
     """Report the / operator: it gives a float for integers, and depends on the context for Decimals."""
     for node in _nodes(tree):
         if isinstance(node, ast.BinOp | ast.AugAssign) and isinstance(node.op, ast.Div):
             yield node.lineno, "divides with /: divide Decimals by a context's divide(), integers with //"
 
 
-def letter_case(tree: ast.Module) -> Found:
+def check_letter_case(tree: ast.Module) -> Found:
     """Report case conversions, because Unicode tables differ between interpreters."""
     for node in _nodes(tree):
         if (
@@ -149,7 +149,7 @@ def letter_case(tree: ast.Module) -> Found:
             yield node.lineno, f".{node.func.attr}(): compare text as it was sent"
 
 
-def shared_state(tree: ast.Module) -> Found:
+def check_shared_state(tree: ast.Module) -> Found:
     """Report changes to module-level state, which other nodes' processes would not have."""
     shared = {name for node in tree.body for name in _assigned(node)}
     for node in _nodes(tree):
@@ -163,7 +163,7 @@ def shared_state(tree: ast.Module) -> Found:
                 yield node.lineno, f"changes {name} of the module: keep it in the state"
 
 
-def bounds(tree: ast.Module) -> Found:
+def check_termination(tree: ast.Module) -> Found:
     """Report unconditional loops and recursion, because matching an entry must terminate."""
     for node in _nodes(tree):
         match node:
@@ -176,8 +176,14 @@ def bounds(tree: ast.Module) -> Found:
 
 
 Rule = Callable[[ast.Module], Found]
-RULES: tuple[Rule, ...] = (imports, floats, impure_calls)
-CONTRACT_RULES: tuple[Rule, ...] = (set_order, division, letter_case, shared_state, bounds)
+RULES: tuple[Rule, ...] = (check_imports, check_floats, check_impure_calls)
+CONTRACT_RULES: tuple[Rule, ...] = (
+    check_set_order,
+    check_division,
+    check_letter_case,
+    check_shared_state,
+    check_termination,
+)
 
 
 @lru_cache(maxsize=1)

@@ -40,7 +40,7 @@ from canonical.submission import Submission
 from canonical.trade import Terms
 from node.contracts.attestation import ITEMS_MAX, Digest
 from node.contracts.records import load_record
-from node.store import decided_table, outcome_table, said_table
+from node.store import decided_table, decrypted_table, outcome_table
 
 BYTES_MAX = 250_000  # of what is said in one entry
 _REFUSED = (
@@ -57,7 +57,7 @@ class LoneSide(Canonical):
     stirred: bool
 
 
-class ToldStatus(Canonical):
+class ReportedTradeStatus(Canonical):
     """The id and status of a result reported for a trade. terms: only if the entry lacks them."""
 
     id: ResultId
@@ -72,7 +72,7 @@ class EntryJudgement(Canonical):
     position: Annotated[int, Field(ge=0)]
     digest: Digest
     refused: tuple[Rule, ...] = ()
-    told: tuple[ToldStatus, ...] = ()
+    told: tuple[ReportedTradeStatus, ...] = ()
     left: tuple[LoneSide, ...] = ()
 
 
@@ -85,7 +85,7 @@ class EntryJudgements(Canonical):
 ENTRY_JUDGEMENTS: TypeAdapter[EntryJudgements] = TypeAdapter(EntryJudgements)
 
 
-def in_entries(stood: Iterable[EntryJudgement]) -> Iterator[bytes]:
+def encode_judgements(stood: Iterable[EntryJudgement]) -> Iterator[bytes]:
     """Serialize judgements into as many entry plaintexts as needed, and at least one."""
     said: list[EntryJudgement] = []
     size = 0
@@ -100,7 +100,7 @@ def in_entries(stood: Iterable[EntryJudgement]) -> Iterator[bytes]:
     yield canonical_bytes(EntryJudgements(entries=tuple(said)))
 
 
-def left_of(
+def collect_judgements(
     connection: sqlite3.Connection,
     view: View,
     halves: Iterable[str],
@@ -112,7 +112,7 @@ def left_of(
     view: the state before. gone: the key ids of the destroyed day.
     """
     names: list[str | bytes] = [*gone, *(name for half in halves for name in _names_of(view, half))]
-    rows = [row for row in said_table.dependent_entries(connection, names) if row[1] not in gone]
+    rows = [row for row in decrypted_table.dependent_entries(connection, names) if row[1] not in gone]
     left: dict[int, list[LoneSide]] = {}
     at = {position for position, *_ in rows}
     for key, record in changes.items():
@@ -154,12 +154,14 @@ def _stands_since(connection: sqlite3.Connection, half: Half, positions: Collect
 def _stood(
     connection: sqlite3.Connection, position: int, digest: str, left: tuple[LoneSide, ...]
 ) -> EntryJudgement:
-    [submission] = said_table.submissions_at(connection, position)
+    [submission] = decrypted_table.submissions_at(connection, position)
     names_terms = _terms(submission) is not None
     outcomes = outcome_table.outcomes_at(connection, position)
     rules = (p.rule for one in outcomes if isinstance(one, Rejection) for p in one.problems)
     told = (
-        ToldStatus(id=one.id, trade=one.trade, status=one.status, terms=None if names_terms else one.terms)
+        ReportedTradeStatus(
+            id=one.id, trade=one.trade, status=one.status, terms=None if names_terms else one.terms
+        )
         for one in outcomes
         if isinstance(one, Result)
     )
@@ -168,7 +170,7 @@ def _stood(
     )
 
 
-def differing(connection: sqlite3.Connection, said: EntryJudgements) -> Iterator[int]:
+def find_contradictions(connection: sqlite3.Connection, said: EntryJudgements) -> Iterator[int]:
     """Yield the positions where a judgement contradicts this node's, although the digests are equal."""
     for one in said.entries:
         if decided_table.has_digest(connection, one.position, one.digest):
@@ -183,7 +185,7 @@ def _is_otherwise(connection: sqlite3.Connection, left: LoneSide) -> bool:
     return isinstance(half, Half) and half.other is None and half.agreed != left.agreed
 
 
-def as_it_stood(decision: Decision, entry: Entry, contract: str, stood: EntryJudgement) -> Decision:
+def apply_judgement(decision: Decision, entry: Entry, contract: str, stood: EntryJudgement) -> Decision:
     """Correct a decision made without a destroyed day to agree with the entry's published judgement."""
     first = next(iter(decision.outcomes), None)
     answered = first if isinstance(first, Receipt | Rejection) else None
@@ -213,7 +215,7 @@ def as_it_stood(decision: Decision, entry: Entry, contract: str, stood: EntryJud
     return Decision(changes, (*received, *results))
 
 
-def with_left(
+def add_lone_sides(
     view: View, changes: dict[str, Canonical | None], left: Iterable[LoneSide], sides: tuple[str, str]
 ) -> dict[str, Canonical | None]:
     """Extend state changes so that sides whose counterpart was destroyed stand alone, as they did.

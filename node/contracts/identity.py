@@ -49,10 +49,10 @@ def sources_digest(name: str, package: Path = PACKAGE) -> str:
 
 def contract_sources(name: str, package: Path) -> list[Path]:
     """Return a matching version's modules and all canonical modules that they import, transitively."""
-    return all_sources([name], package)
+    return list_version_sources([name], package)
 
 
-def all_sources(names: Iterable[str], package: Path) -> list[Path]:
+def list_version_sources(names: Iterable[str], package: Path) -> list[Path]:
     """Return the modules of several matching versions and all that they import, transitively."""
     waiting: list[Path] = []
     for name in names:

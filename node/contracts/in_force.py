@@ -7,10 +7,10 @@ from canonical.contracts.facade import Half, Messages, half_key, messages_key, r
 from canonical.contracts.state import Working
 from canonical.message import Role
 from canonical.result import Source
-from node.history.by_reference import said_on_ledger
+from node.history.by_reference import find_ledger_submissions
 
 
-def in_force_of(
+def iter_messages_in_force(
     working: Working, author: Role, sides: tuple[str, str], reference: str
 ) -> Iterator[list[Source]]:
     """Yield, for each trade that a party's reference belongs to, that party's messages in force."""
@@ -20,7 +20,7 @@ def in_force_of(
         yield [statement.source for statement in half.statements] if half is not None else []
 
 
-def in_its_place(
+def find_replacement(
     connection: sqlite3.Connection, stated: list[Source], sides: tuple[str, str], reference: str
 ) -> str:
     """Return the reference of the message in `stated` that replaced `reference`; empty if none did."""
@@ -33,7 +33,7 @@ def _replaced(connection: sqlite3.Connection, source: Source, sides: tuple[str, 
     sender, name, known = sides[source.author is Role.INVESTOR], source.reference, set[str]()
     while name and name not in known:
         known.add(name)
-        said = (message for each in said_on_ledger(connection, name, sender) for message in each)
+        said = (message for each in find_ledger_submissions(connection, name, sender) for message in each)
         own = (m for m in said if m.reference == name and (m.broker.lei, m.investor.lei) == sides)
         name = next((message.replaces for message in own if message.replaces), "")
         if name:

@@ -23,7 +23,7 @@ _PUT = (
 )
 
 
-class Records:
+class MatchStateCache:
     """Write-back cache of the matching's state records in one store. Writer thread only."""
 
     def __init__(self) -> None:
@@ -55,11 +55,11 @@ class Records:
     def change(
         self, changes: Mapping[str, Canonical | None], texts: Mapping[str, str | None] | None = None
     ) -> Mapping[str, str | None]:
-        """Buffer changed records; None deletes one. texts: `texts_of` them, if already known.
+        """Buffer changed records; None deletes one. texts: `serialize_attested` them, if already known.
 
         Return the attested records as JSON. Index records change often, so are serialized only when written.
         """
-        texts = texts_of(changes) if texts is None else texts
+        texts = serialize_attested(changes) if texts is None else texts
         self._changed.update(changes)
         self._texts.update(texts)
         return texts
@@ -104,7 +104,7 @@ class Records:
             self._older, self._recent = self._recent, {}
 
 
-def texts_of(changes: Mapping[str, Canonical | None]) -> dict[str, str | None]:
+def serialize_attested(changes: Mapping[str, Canonical | None]) -> dict[str, str | None]:
     """Serialize the changed records that attestations cover, which excludes index records."""
     return {key: _text(record) for key, record in changes.items() if not is_list(key)}
 

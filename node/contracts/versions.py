@@ -14,7 +14,7 @@ from node.register.contract_history import ContractHistory
 
 
 @dataclass(frozen=True, slots=True)
-class Contract:
+class MatchingVersion:
     """The id and entry points of one matching version: see canonical.contracts."""
 
     id: str
@@ -29,10 +29,10 @@ class Contract:
         return self.id.partition(":")[0]
 
 
-class Versions:
+class VersionSelector:
     """Selects the matching version for a ledger position. contracts: those installed, by id."""
 
-    def __init__(self, history: ContractHistory, contracts: Mapping[str, Contract]) -> None:
+    def __init__(self, history: ContractHistory, contracts: Mapping[str, MatchingVersion]) -> None:
         self._history = history
         self._contracts = contracts
         self._by_name = {one.name: one for one in contracts.values()}
@@ -42,7 +42,7 @@ class Versions:
         """The sorted ids of the installed versions that members can vote for, which excludes drafts."""
         return tuple(sorted(name for name, one in self._contracts.items() if one.name not in DRAFTS))
 
-    def at(self, position: int) -> Contract | None:
+    def at(self, position: int) -> MatchingVersion | None:
         """Return the matching version for a position; None if matching is stopped or it is missing.
 
         A network's first version is chosen by name; only votes give an id.
@@ -54,10 +54,10 @@ class Versions:
 
 
 @cache
-def installed_contracts() -> Mapping[str, Contract]:
+def installed_contracts() -> Mapping[str, MatchingVersion]:
     """Return the matching versions of this release, by id."""
     found = (
-        Contract(contract_id(name), apply, FORGET[name], HALVES_OF[name], REMINDING[name])
+        MatchingVersion(contract_id(name), apply, FORGET[name], HALVES_OF[name], REMINDING[name])
         for name, apply in CONTRACTS.items()
     )
     return {one.id: one for one in found}

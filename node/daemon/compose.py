@@ -10,66 +10,66 @@ from types import MappingProxyType
 
 import structlog
 
-from adapters.link import Changeable, Link, Refusals
-from node.api.service import Api, api_of
+from adapters.link import Link, Reconfigurable, RejectionHandler
+from node.api.service import ApiService, build_api
 from node.audit.nightly import scrub_nightly
-from node.backup.nightly_sealing import seal_nightly
-from node.backup.watching_files import watch_files
+from node.backup.archive_alarms import watch_archive_files
+from node.backup.nightly_archiving import archive_nightly
 from node.base.garbage_collection import rare_collections
-from node.base.named_tasks import Named, run_together
+from node.base.named_tasks import NamedTask, run_together
 from node.base.systemd import feed_watchdog
 from node.clients.client import Client
-from node.clients.exposed import note_exposed
-from node.clients.links import links_of
-from node.clients.parsing import Parser, current_parser
-from node.clients.staff import WithStaff
-from node.daemon.duties import Duties, Pace
-from node.daemon.first_reading import FirstReading
+from node.clients.exposed_clients import record_exposed_clients
+from node.clients.links import build_links
+from node.clients.parsing import MessageParser, make_parser_factory
+from node.clients.staff import ClientsWithStaff
 from node.daemon.link_alarms import watch_links
-from node.daemon.operating import Operating, operating_on
+from node.daemon.operator_commands import OperatorCommandHandler, build_command_handler
 from node.daemon.own_membership import watch_membership
+from node.daemon.periodic_tasks import PeriodicTasks, TaskIntervals
 from node.daemon.port_alarms import watch_ports
 from node.daemon.ports import check_ports
-from node.daemon.startup import Attached, Gate, attached, check_contracts, check_member
-from node.daemon.workers import MakeWorkers, Workers, workers_of
-from node.desk import noting
-from node.desk.desk import Desk
-from node.desk.topic import Tools
-from node.guard.state import GuardState
-from node.inbound.client_changes import Serving, links_by_client
-from node.inbound.intake import Inbound
-from node.inbound.reading_beside import ReadingBeside
-from node.inspection.heartbeat import ConnectedSessions, beat, forget_pulse, sessions_of
+from node.daemon.startup import IntakeGate, LedgerAttachment, attach_ledger, check_contracts, check_member
+from node.daemon.startup_replay import StartupReplay
+from node.daemon.workers import MakeWorkers, NodeWorkers, build_workers
+from node.desk import notes
+from node.desk.dispatcher import ActionDispatcher
+from node.desk.protocol import HandlerContext
+from node.guard.state import WatchdogState
+from node.inbound.client_changes import ClientServices, links_by_client
+from node.inbound.intake import MessageIntake
+from node.inbound.parse_worker_proxy import ParseWorkerProxy
+from node.inspection.heartbeat import ConnectedSessions, collect_sessions, delete_heartbeat, write_heartbeats
 from node.keys.keyring import KeyRing
 from node.ledger.ledger import Ledger
-from node.monitoring.sampling import Sampler
-from node.monitoring.serving import metrics_server, serve_metrics
-from node.monitoring.telemetry import collector_of, send_metrics
-from node.monitoring.telling import tell_people
-from node.monitoring.watching import Watch
-from node.network.loading import load_network
+from node.monitoring.alarm_monitor import AlarmMonitor
+from node.monitoring.metrics_endpoint import metrics_server, serve_metrics
+from node.monitoring.notifier import run_notifier
+from node.monitoring.status_sampler import StatusSampler
+from node.monitoring.telemetry import build_exporter, send_metrics
+from node.network.loader import load_network
 from node.network.network_file import Network
-from node.outbound.deliveries import Deliveries
-from node.outbound.sending import Outbound
-from node.page.child import PageChild
-from node.publishing.flights import BlockKey, Flights
-from node.publishing.origins import Origins
+from node.outbound.deliveries import DeliveryRouter
+from node.outbound.sender import DeliverySender
+from node.page.child import PageSupervisor
+from node.publishing.block_builder import BlockBuilder, BlockKey
+from node.publishing.origins import OriginRecorder
 from node.publishing.outbox import Outbox
 from node.publishing.publisher import Publisher
-from node.replica.application import Handlers
-from node.replica.assembly import MakeHandlers, applying, today_by
-from node.replica.divergence import Divergence
+from node.replica.assembly import MakeHandlers, build_replica, make_business_date_clock
+from node.replica.divergence import DivergenceFinder
+from node.replica.entry_applier import EntryHandlers
 from node.replica.replica import Replica, head
-from node.sealing.own_boxes import OwnBoxes
-from node.setup.data_folder import alone, check_network
-from node.setup.key_protection import protection
+from node.sealing.self_encryption import SelfCipher
+from node.setup.data_folder import check_network, lock_data_folder
+from node.setup.key_protection import load_key_protection
 from node.setup.settings import NodeSettings
-from node.shadow.intake import Intake
-from node.store.disk_room import waiting_for_room
+from node.shadow.intake import ShadowIntake
+from node.store.disk_space import suppress_disk_full
 from node.store.file import StoreFullError
 from node.store.internal_errors import collect_reports, keep_running
 from node.store.store import STORE_FILE, Store
-from node.trade_index.keeping import forget_destroyed
+from node.trade_index.background_update import purge_destroyed_days
 
 log = structlog.get_logger(__name__)
 
@@ -80,36 +80,38 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
     ready: called when the node is attached to the ledger and serves its clients.
     """
     network = load_network(settings.network_file)
-    ring = KeyRing.load(settings.keys_folder, protection(settings))
+    ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
     check_member(settings, network, ring.keys)
     check_contracts()
-    sampler, zone = Sampler(settings), network.time_zone
-    metrics, collector = metrics_server(settings, sampler), collector_of(settings)
+    sampler, zone = StatusSampler(settings), network.time_zone
+    metrics, collector = metrics_server(settings, sampler), build_exporter(settings)
     settings.data_folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    with alone(settings.data_folder), rare_collections():
+    with lock_data_folder(settings.data_folder), rare_collections():
         async with AsyncExitStack() as stack:
             check_ports(settings)
-            forget_pulse(settings.data_folder)
+            delete_heartbeat(settings.data_folder)
             store = await stack.enter_async_context(Store(settings.data_folder / STORE_FILE))
-            is_new = await _begun(store, settings, network)
-            found = await stack.enter_async_context(attached(settings, network, ring, store, create=is_new))
+            is_new = await _check_store(store, settings, network)
+            found = await stack.enter_async_context(
+                attach_ledger(settings, network, ring, store, create=is_new)
+            )
             async with asyncio.TaskGroup() as group:
                 group.create_task(found.guard.run(), name="guard")
-                group.create_task(feed_watchdog(lambda: _written(store)), name="watchdog of systemd")
+                group.create_task(feed_watchdog(lambda: _probe_store(store)), name="watchdog of systemd")
                 group.create_task(serve_metrics(metrics), name="metrics")
                 _keep_running(group, settings, "telemetry", partial(send_metrics, collector, sampler))
-                _keep_running(group, settings, "notices", partial(tell_people, settings, zone, sampler))
-                page, in_effect = PageChild(settings, network), deque([settings], maxlen=1)
+                _keep_running(group, settings, "notices", partial(run_notifier, settings, zone, sampler))
+                page, in_effect = PageSupervisor(settings, network), deque([settings], maxlen=1)
                 _keep_page(group, page, lambda: in_effect[0], store)
 
                 def taken_over(now: NodeSettings) -> None:
                     in_effect.append(now)
-                    page.take_over(now)
+                    page.apply_settings(now)
                     if found.routes is not None:
-                        found.routes.take_over(now)
+                        found.routes.apply_settings(now)
 
                 while True:
-                    with waiting_for_room(settings.data_folder) as room:
+                    with suppress_disk_full(settings.data_folder) as room:
                         await serve(
                             in_effect[0],
                             network,
@@ -125,9 +127,9 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
                     await room.wait()
 
 
-async def _begun(store: Store, settings: NodeSettings, network: Network) -> bool:
+async def _check_store(store: Store, settings: NodeSettings, network: Network) -> bool:
     """Check a newly opened store, and return whether it is empty. Raises NetworkError."""
-    await store.write(lambda connection: note_exposed(connection, settings.clients))
+    await store.write(lambda connection: record_exposed_clients(connection, settings.clients))
     await store.write(lambda connection: check_network(connection, network))
     return (await store.write(head)).sequence == 0
 
@@ -139,21 +141,21 @@ def _keep_running(
 
 
 def _keep_page(
-    group: asyncio.TaskGroup, page: PageChild, current: Callable[[], NodeSettings], store: Store
+    group: asyncio.TaskGroup, page: PageSupervisor, current: Callable[[], NodeSettings], store: Store
 ) -> None:
     """Start the page's process, and the alarms about its port."""
     group.create_task(page.run(), name="page")
     group.create_task(watch_ports(current, store), name="ports")
 
 
-async def _written(store: Store) -> None:
+async def _probe_store(store: Store) -> None:
     """Return once the store has run a job, which a hung node never does."""
     with suppress(StoreFullError):  # it waits for room, which no restart brings
         await store.write(lambda _: None)
 
 
-MakeLinks = Callable[[NodeSettings, Refusals], dict[str, Link]]
-USUAL_PACE = Pace()
+MakeLinks = Callable[[NodeSettings, RejectionHandler], dict[str, Link]]
+DEFAULT_INTERVALS = TaskIntervals()
 
 
 async def serve(
@@ -167,12 +169,12 @@ async def serve(
     make_links: MakeLinks | None = None,
     make_handlers: MakeHandlers | None = None,
     today: Callable[[], date] | None = None,
-    pace: Pace = USUAL_PACE,
-    guarded: Attached | None = None,
-    others: Mapping[str, Changeable] = MappingProxyType({}),
+    pace: TaskIntervals = DEFAULT_INTERVALS,
+    guarded: LedgerAttachment | None = None,
+    others: Mapping[str, Reconfigurable] = MappingProxyType({}),
     taken_over: Callable[[NodeSettings], None] = lambda _: None,
-    desk: Desk | None = None,
-    make_workers: MakeWorkers = workers_of,
+    desk: ActionDispatcher | None = None,
+    make_workers: MakeWorkers = build_workers,
 ) -> None:
     """Build the inbound and outbound pipelines and the links, and run all their tasks.
 
@@ -182,19 +184,24 @@ async def serve(
     to_publish, to_deliver, to_tell = asyncio.Event(), asyncio.Event(), asyncio.Event()
     changed = EventFanout(to_publish, to_deliver, to_tell)
     workers = make_workers(settings, network, ring.keys)
-    apply = partial(applying, settings, network, ring, store, ledger, changed=changed)
+    apply = partial(build_replica, settings, network, ring, store, ledger, changed=changed)
     clients, deliveries, handlers, replica = await apply(make_handlers=make_handlers, judges=workers.judges)
     parser, accepts, register = _parser(handlers), _accepts(guarded), handlers.register
-    first = FirstReading(store.read(head).sequence, replica, ledger, pace.away)
+    first = StartupReplay(store.read(head).sequence, replica, ledger, pace.away)
     inbound = _inbound(settings, clients, handlers, store, deliveries, changed, accepts, parser, workers)
-    links, today = (make_links or links_of)(settings, inbound), today or today_by(network, pace.now)
-    speak = partial(noting.speak, Tools(settings, network, inbound.receive, store, changed))
-    api = api_of(settings, register, clients, parser, store, accepts, first.now, to_tell, speak, desk)
+    links, today = (
+        (make_links or build_links)(settings, inbound),
+        today or make_business_date_clock(network, pace.now),
+    )
+    speak = partial(notes.submit_note, HandlerContext(settings, network, inbound.receive, store, changed))
+    api = build_api(settings, register, clients, parser, store, accepts, first.now, to_tell, speak, desk)
     publisher = Publisher(_flights(settings, handlers, ring, today, pace), replica, store, ledger, to_publish)
-    outbound = Outbound(links_by_client(clients, links), clients, store, to_deliver)
-    serving = Serving(clients, links, _doors(links, api, others), deliveries, inbound, outbound, store)
-    operating = operating_on(settings, serving, handlers, ring, changed, taken_over, replica=replica)
-    tasks: tuple[Named, ...] = (
+    outbound = DeliverySender(links_by_client(clients, links), clients, store, to_deliver)
+    serving = ClientServices(
+        clients, links, _reloadable(links, api, others), deliveries, inbound, outbound, store
+    )
+    operating = build_command_handler(settings, serving, handlers, ring, changed, taken_over, replica=replica)
+    tasks: tuple[NamedTask, ...] = (
         *_applying(replica, workers),
         *_start(settings.sp, clients, first, ready),
         ("publisher", publisher.run()),
@@ -208,7 +215,7 @@ async def serve(
     await run_together(tasks)
 
 
-def _applying(replica: Replica, workers: Workers) -> Iterator[Named]:
+def _applying(replica: Replica, workers: NodeWorkers) -> Iterator[NamedTask]:
     """Yield the tasks that apply the ledger: the replica and its workers."""
     yield "replica", replica.run()
     yield from workers.tasks()
@@ -217,36 +224,38 @@ def _applying(replica: Replica, workers: Workers) -> Iterator[Named]:
 def _inbound(  # noqa: PLR0917 - what `serve` has made
     settings: NodeSettings,
     clients: Mapping[str, Client],
-    handlers: Handlers,
+    handlers: EntryHandlers,
     store: Store,
-    deliveries: Deliveries,
+    deliveries: DeliveryRouter,
     changed: asyncio.Event,
     accepts: Callable[[], bool],
-    parser: Callable[[], Parser],
-    workers: Workers,
-) -> Inbound:
-    return Inbound(
+    parser: Callable[[], MessageParser],
+    workers: NodeWorkers,
+) -> MessageIntake:
+    return MessageIntake(
         parser,
-        _speaking(settings, clients, handlers),
+        _senders(settings, clients, handlers),
         store,
         deliveries,
         changed=changed,
         accepts=accepts,
         own=handlers.submissions.deciding.own,
-        beside=ReadingBeside(workers.reader, parser, deliveries),
+        beside=ParseWorkerProxy(workers.reader, parser, deliveries),
     )
 
 
-def _speaking(
-    settings: NodeSettings, clients: Mapping[str, Client], handlers: Handlers
+def _senders(
+    settings: NodeSettings, clients: Mapping[str, Client], handlers: EntryHandlers
 ) -> Mapping[str, Client]:
     """Return who may submit: the clients and, with a page or an API, the institutions' users."""
     if settings.page is None and settings.api is None:
         return clients
-    return WithStaff(clients, lambda: handlers.register.now, settings.sp)
+    return ClientsWithStaff(clients, lambda: handlers.register.now, settings.sp)
 
 
-def _acts(desk: Desk | None, inbound: Inbound, store: Store, queued: asyncio.Event) -> Iterator[Named]:
+def _acts(
+    desk: ActionDispatcher | None, inbound: MessageIntake, store: Store, queued: asyncio.Event
+) -> Iterator[NamedTask]:
     """Yield the task that handles users' actions."""
     if desk is not None:
         yield "acts", desk.run(inbound.receive, store, queued)
@@ -254,15 +263,15 @@ def _acts(desk: Desk | None, inbound: Inbound, store: Store, queued: asyncio.Eve
 
 def _duties(  # noqa: PLR0917 - what `serve` has made
     settings: NodeSettings,
-    handlers: Handlers,
+    handlers: EntryHandlers,
     ring: KeyRing,
     store: Store,
     replica: Replica,
     queued: asyncio.Event,
     today: Callable[[], date],
-    pace: Pace,
-) -> Duties:
-    return Duties(
+    pace: TaskIntervals,
+) -> PeriodicTasks:
+    return PeriodicTasks(
         settings.sp,
         handlers,
         ring,
@@ -273,73 +282,79 @@ def _duties(  # noqa: PLR0917 - what `serve` has made
         caught_up=replica.caught_up,
         pace=pace,
         supervise=partial(keep_running, settings.data_folder),
-        forget=partial(forget_destroyed, settings, handlers.register.genesis),
+        forget=partial(purge_destroyed_days, settings, handlers.register.genesis),
     )
 
 
-def _doors(
-    links: Mapping[str, Link], api: Api | None, others: Mapping[str, Changeable]
-) -> dict[str, Changeable]:
+def _reloadable(
+    links: Mapping[str, Link], api: ApiService | None, others: Mapping[str, Reconfigurable]
+) -> dict[str, Reconfigurable]:
     """Return the parts that a reload changes, with links keyed by their kind."""
     return {**others, **links, **({api.kind: api} if api else {})}
 
 
 def _both_ways(
-    serving: Serving,
-    api: Api | None,
-    copies: Intake | None,
+    serving: ClientServices,
+    api: ApiService | None,
+    copies: ShadowIntake | None,
     caught_up: asyncio.Event,
-    first: FirstReading,
-) -> Iterator[Named]:
+    first: StartupReplay,
+) -> Iterator[NamedTask]:
     """Yield the inbound, outbound and link tasks. copies: only in a shadow node."""
     yield "inbound", serving.inbound.run()
     yield "lost messages", _read_lost_again(serving, caught_up)
     yield "parts", serving.inbound.watch_parts()
     yield "outbound", serving.outbound.run()
     for kind, link in serving.links.items():
-        yield f"{kind} link", first.serving(partial(link.run, serving.inbound.receive))
+        yield f"{kind} link", first.run_while_serving(partial(link.run, serving.inbound.receive))
     if api is not None:
         yield "api", api.run(serving.inbound.receive)
     if copies is not None:
-        yield "copies", first.serving(partial(copies.run, serving.inbound.receive))
+        yield "copies", first.run_while_serving(partial(copies.run, serving.inbound.receive))
 
 
-async def _read_lost_again(serving: Serving, caught_up: asyncio.Event) -> None:
+async def _read_lost_again(serving: ClientServices, caught_up: asyncio.Event) -> None:
     """Once the ledger is read, reprocess the messages that a restored store never published."""
     await caught_up.wait()
-    serving.inbound.look()
+    serving.inbound.wake()
 
 
-def _copies(settings: NodeSettings, network: Network, serving: Serving, store: Store) -> Intake | None:
+def _copies(
+    settings: NodeSettings, network: Network, serving: ClientServices, store: Store
+) -> ShadowIntake | None:
     """Return a shadow node's intake of copied messages."""
-    return Intake(serving, store, settings.data_folder) if network.shadow else None
+    return ShadowIntake(serving, store, settings.data_folder) if network.shadow else None
 
 
 def _flights(
-    settings: NodeSettings, handlers: Handlers, ring: KeyRing, today: Callable[[], date], pace: Pace
-) -> Flights:
-    origins = Origins(OwnBoxes(handlers.register.id, settings.sp, ring))
+    settings: NodeSettings,
+    handlers: EntryHandlers,
+    ring: KeyRing,
+    today: Callable[[], date],
+    pace: TaskIntervals,
+) -> BlockBuilder:
+    origins = OriginRecorder(SelfCipher(handlers.register.id, settings.sp, ring))
     outbox = Outbox(settings.sp, handlers.secrets, today, origins)
     key = BlockKey(settings.sp, handlers.register, ring.signing)
-    return Flights(handlers.register.id, key, outbox, pace.now)
+    return BlockBuilder(handlers.register.id, key, outbox, pace.now)
 
 
-def _parser(handlers: Handlers) -> Callable[[], Parser]:
+def _parser(handlers: EntryHandlers) -> Callable[[], MessageParser]:
     register, deferral = handlers.register, handlers.deferral
-    return current_parser(lambda: register.now, handlers.secrets.speaks_for, lambda: deferral.chosen)
+    return make_parser_factory(lambda: register.now, handlers.secrets.acts_for, lambda: deferral.chosen)
 
 
-def _accepts(guarded: Attached | None) -> Callable[[], bool]:
+def _accepts(guarded: LedgerAttachment | None) -> Callable[[], bool]:
     """Return a test for whether there is disk space for clients' messages."""
-    gate = guarded.gate if guarded is not None else Gate()
+    gate = guarded.gate if guarded is not None else IntakeGate()
     return lambda: gate.is_open
 
 
 def _start(
-    sp: str, clients: Collection[str], first: FirstReading, ready: Callable[[], None]
-) -> Iterator[Named]:
+    sp: str, clients: Collection[str], first: StartupReplay, ready: Callable[[], None]
+) -> Iterator[NamedTask]:
     async def tell() -> None:
-        await first.served()
+        await first.wait_until_serving()
         log.info("node runs", sp=sp, clients=sorted(clients))
         ready()
 
@@ -349,22 +364,22 @@ def _start(
 
 def _watches(
     settings: NodeSettings,
-    handlers: Handlers,
+    handlers: EntryHandlers,
     ring: KeyRing,
     store: Store,
     ledger: Ledger,
     replica: Replica,
     *,
-    serving: Serving,
-    pace: Pace,
-) -> tuple[Named, ...]:
+    serving: ClientServices,
+    pace: TaskIntervals,
+) -> tuple[NamedTask, ...]:
     """Return the monitoring and nightly tasks."""
     register = handlers.register
 
     def current() -> NodeSettings:
-        return serving.within(settings)
+        return serving.with_current_clients(settings)
 
-    watch = Watch(current, handlers, store, ledger, now=pace.now, seconds=pace.clock)
+    watch = AlarmMonitor(current, handlers, store, ledger, now=pace.now, seconds=pace.clock)
     restarted = {
         "alarms": partial(watch.run, replica.caught_up, pace.watch),
         "membership": partial(watch_membership, current, register, ring, store, replica.caught_up),
@@ -373,36 +388,36 @@ def _watches(
     return (
         *((name, keep_running(settings.data_folder, name, task)) for name, task in restarted.items()),
         ("error reports", collect_reports(settings.data_folder, store)),
-        ("divergence", Divergence(settings.sp, store, ledger).run()),
+        ("divergence", DivergenceFinder(settings.sp, store, ledger).run()),
         ("scrub", scrub_nightly(settings, register.genesis, store)),
-        ("old days", seal_nightly(settings, register.genesis.time_zone, store)),
-        ("files of old days", watch_files(settings, store)),
+        ("old days", archive_nightly(settings, register.genesis.time_zone, store)),
+        ("files of old days", watch_archive_files(settings, store)),
     )
 
 
 def _operators(
     settings: NodeSettings,
     links: Mapping[str, Link],
-    api: Api | None,
-    guarded: Attached | None,
-    operating: Operating,
-    first: FirstReading,
-) -> Iterator[Named]:
+    api: ApiService | None,
+    guarded: LedgerAttachment | None,
+    operating: OperatorCommandHandler,
+    first: StartupReplay,
+) -> Iterator[NamedTask]:
     """Yield the tasks for operators' commands and for the status heartbeat."""
 
     def connected() -> ConnectedSessions:
-        return sessions_of(links, api.refused_logons() if api is not None else ())
+        return collect_sessions(links, api.refused_logons() if api is not None else ())
 
-    def guard() -> GuardState | None:
+    def guard() -> WatchdogState | None:
         return guarded.guard.state if guarded is not None else None
 
     yield "operating", operating.run()
-    yield "heartbeat", beat(settings.data_folder, connected, guard, operating, first.now)
+    yield "heartbeat", write_heartbeats(settings.data_folder, connected, guard, operating, first.now)
 
 
 def _routes(
-    guarded: Attached | None, handlers: Handlers, store: Store, caught_up: asyncio.Event
-) -> Iterator[Named]:
+    guarded: LedgerAttachment | None, handlers: EntryHandlers, store: Store, caught_up: asyncio.Event
+) -> Iterator[NamedTask]:
     """Yield the task that keeps the routes between the members' nats-servers encrypted."""
     if guarded is not None and guarded.routes is not None:
         yield "routes", guarded.routes.run(handlers.register, store, caught_up)

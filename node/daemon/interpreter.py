@@ -22,7 +22,7 @@ WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < 1500) S
 """
 
 
-class Interpreter(NamedTuple):
+class PythonBuild(NamedTuple):
     """A Python build and its speed. ratio: the benchmark's CPU time relative to SQLite's."""
 
     release: str
@@ -48,9 +48,9 @@ class _Fund:
         return self.quantity * self.price
 
 
-def this_interpreter() -> Interpreter:
+def measure_interpreter() -> PythonBuild:
     """Describe and benchmark the running Python, which takes about 50 ms."""
-    return Interpreter(
+    return PythonBuild(
         release=sys.version.partition(" ")[0],
         prefix=sys.base_prefix,
         options=str(sysconfig.get_config_var("CONFIG_ARGS")),

@@ -4,9 +4,9 @@ import asyncio
 from collections.abc import Mapping
 from functools import partial
 
-from adapters.link import AlertLink, Link, WatchedLink
+from adapters.link import AlertLink, Link, MonitoredLink
 from adapters.messages import CodedText
-from node.store.alarms import tell_alarms
+from node.store.alarms import sync_alarms
 from node.store.store import Store
 
 LOOK_SECONDS = 60.0
@@ -19,13 +19,13 @@ async def watch_links(links: Mapping[str, Link], store: Store) -> None:
     """Check the links periodically, raising and clearing their alarms, until cancelled."""
     pause = SOON_SECONDS
     while True:
-        watched = [link for link in links.values() if isinstance(link, WatchedLink)]
+        watched = [link for link in links.values() if isinstance(link, MonitoredLink)]
         found = {
             f"{_ABOUT}{about}": CodedText("alarm_link", fault=text)
             for link in watched
             for about, text in link.faults().items()
         }
-        await store.write(partial(tell_alarms, about=_ABOUT, found=found))
+        await store.write(partial(sync_alarms, about=_ABOUT, found=found))
         await _pause(links, pause)
         pause = LOOK_SECONDS
 
@@ -36,6 +36,6 @@ async def _pause(links: Mapping[str, Link], seconds: float) -> None:
     end = loop.time() + seconds
     await asyncio.sleep(min(seconds, NEWS_SECONDS))
     while (left := end - loop.time()) > 0:
-        if any(isinstance(link, AlertLink) and link.has_news() for link in links.values()):
+        if any(isinstance(link, AlertLink) and link.has_new_faults() for link in links.values()):
             return
         await asyncio.sleep(min(left, NEWS_SECONDS))

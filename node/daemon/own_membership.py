@@ -13,10 +13,10 @@ from functools import partial
 from adapters.messages import CodedText
 from node.keys.keyring import KeyRing
 from node.keys.node_keys import NodeKeys
-from node.publishing.flights import BlockKey
-from node.register.register import Register
+from node.publishing.block_builder import BlockKey
+from node.register.state import NetworkState
 from node.setup.settings import NodeSettings, SettingsError
-from node.store.alarms import tell_alarms
+from node.store.alarms import sync_alarms
 from node.store.store import Store
 
 LOOK_SECONDS = 5.0
@@ -25,7 +25,7 @@ _ABOUT = "membership/"
 
 async def watch_membership(
     current: Callable[[], NodeSettings],
-    register: Register,
+    register: NetworkState,
     ring: KeyRing,
     store: Store,
     caught_up: asyncio.Event,
@@ -39,19 +39,21 @@ async def watch_membership(
     await caught_up.wait()
     await store.write(lambda _: _refuse_strange_key(settings, register, key))
     while True:
-        await store.write(partial(_tell, settings=current(), register=register, keys=ring.keys, key=key))
+        await store.write(
+            partial(_update_alarms, settings=current(), register=register, keys=ring.keys, key=key)
+        )
         await asyncio.sleep(LOOK_SECONDS)
 
 
-def membership_faults(
-    settings: NodeSettings, register: Register, keys: NodeKeys, key: BlockKey
+def find_membership_problems(
+    settings: NodeSettings, register: NetworkState, keys: NodeKeys, key: BlockKey
 ) -> Mapping[str, str]:
     """Return the mismatches between this node and the ledger, by subject, each with its remedy."""
     return dict(_faults(settings, register, keys, key))
 
 
 def _faults(
-    settings: NodeSettings, register: Register, keys: NodeKeys, key: BlockKey
+    settings: NodeSettings, register: NetworkState, keys: NodeKeys, key: BlockKey
 ) -> Iterator[tuple[str, CodedText]]:
     sp = settings.sp
     if not register.is_member(sp):
@@ -82,18 +84,18 @@ def _strange_key(settings: NodeSettings) -> CodedText:
     return CodedText("alarm_signing_key", folder=settings.keys_folder, sp=settings.sp)
 
 
-def _refuse_strange_key(settings: NodeSettings, register: Register, key: BlockKey) -> None:
+def _refuse_strange_key(settings: NodeSettings, register: NetworkState, key: BlockKey) -> None:
     if register.is_member(settings.sp) and key.now() is None:
         raise SettingsError(_strange_key(settings))
 
 
-def _tell(
+def _update_alarms(
     connection: sqlite3.Connection,
     settings: NodeSettings,
-    register: Register,
+    register: NetworkState,
     keys: NodeKeys,
     key: BlockKey,
 ) -> None:
     """Raise an alarm for each problem, and clear those that are resolved."""
     found = {f"{_ABOUT}{about}": text for about, text in _faults(settings, register, keys, key)}
-    tell_alarms(connection, _ABOUT, found)
+    sync_alarms(connection, _ABOUT, found)

@@ -9,9 +9,9 @@ import psutil
 
 from adapters.messages import CodedText
 from node.daemon.ports import ListeningPort, optional_ports
-from node.people.checks import page_faults
+from node.people.checks import find_page_problems
 from node.setup.settings import NodeSettings
-from node.store.alarms import tell_alarms
+from node.store.alarms import sync_alarms
 from node.store.file import StoreFullError
 from node.store.store import Store
 
@@ -26,7 +26,7 @@ async def watch_ports(current: Callable[[], NodeSettings], store: Store) -> None
     while True:
         found = await asyncio.to_thread(_unserved, current())
         with suppress(StoreFullError):  # the next check reports it
-            await store.write(partial(tell_alarms, about=_ABOUT, found=found))
+            await store.write(partial(sync_alarms, about=_ABOUT, found=found))
         await asyncio.sleep(pause)
         pause = LOOK_SECONDS
 
@@ -34,7 +34,7 @@ async def watch_ports(current: Callable[[], NodeSettings], store: Store) -> None
 def _unserved(settings: NodeSettings) -> dict[str, CodedText]:
     """Return the alarms about the page and the metrics, by alarm key."""
     found = {name: why for name, port in optional_ports(settings).items() if (why := _held(port))}
-    if settings.page is not None and (faults := list(page_faults(settings.page))):
+    if settings.page is not None and (faults := list(find_page_problems(settings.page))):
         found["page"] = "; ".join(faults)
     return {f"{_ABOUT}{name}": CodedText(f"alarm_port_{name}", reason=why) for name, why in found.items()}
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import psutil
 
 from adapters.errors import YakujoError
-from adapters.orphaned_process import outlives
+from adapters.orphaned_process import is_orphan_running
 from node.base.exit_codes import TRY_AGAIN
 from node.setup.data_folder import server_folder
 from node.setup.settings import EmbeddedLedger, NodeSettings
@@ -49,13 +49,13 @@ class ListeningPort(NamedTuple):
         return ""
 
 
-def ports_of(settings: NodeSettings) -> Iterator[ListeningPort]:
+def list_ports(settings: NodeSettings) -> Iterator[ListeningPort]:
     """Yield all ports that a node listens on. One that clients share is yielded for each of them."""
     if isinstance(settings.ledger, EmbeddedLedger):
         yield from server_ports(settings.ledger)
     for client in settings.clients:
-        if client.link.listens:
-            host, port = client.link.listens
+        if client.link.listen_address:
+            host, port = client.link.listen_address
             setting = f"port of clients with link {client.link.kind}"
             yield ListeningPort(host, port, setting, is_needed=not client.link.waits_for_port)
     if settings.api is not None:
@@ -81,10 +81,10 @@ def server_ports(ledger: EmbeddedLedger) -> Iterator[ListeningPort]:
         yield ListeningPort(ledger.host, ledger.cluster_port, "cluster_port under [ledger]")
 
 
-def has_old_server(settings: NodeSettings) -> bool:
+def has_orphaned_server(settings: NodeSettings) -> bool:
     """Return whether a killed node's nats-server is still running. The next start stops it."""
     config = server_folder(settings) / "nats.conf"
-    return outlives(config.with_suffix(".pid"), str(config))
+    return is_orphan_running(config.with_suffix(".pid"), str(config))
 
 
 def check_ports(settings: NodeSettings) -> None:
@@ -101,8 +101,8 @@ def check_server_ports(settings: NodeSettings) -> None:
 def _not_own(settings: NodeSettings) -> Iterator[ListeningPort]:
     """Yield the ports that must be free, except an orphaned nats-server's, which is stopped at start."""
     own = set(server_ports(settings.ledger)) if isinstance(settings.ledger, EmbeddedLedger) else set()
-    free = own if own and has_old_server(settings) else set()
-    return (port for port in ports_of(settings) if port not in free)
+    free = own if own and has_orphaned_server(settings) else set()
+    return (port for port in list_ports(settings) if port not in free)
 
 
 def _check(needed: Iterable[ListeningPort]) -> None:

@@ -12,58 +12,58 @@ from enum import StrEnum
 from os.path import normpath
 from pathlib import Path
 
+from adapters.file_errors import describe_os_error, describe_read_error, describe_unwritable
 from adapters.link import LinkSettings
 from adapters.mapping.file import MappingError
 from adapters.secret_files import SecretFileError
-from adapters.unreadable import unreadable, unusable, unwritable
 from node.api.service import http_settings
-from node.base.printed import PrintedModel
-from node.clients.canonical_client import client_of
-from node.clients.exposed import exposed_at
-from node.clients.links import NothingRefused, links_of
+from node.base.output_model import OutputModel
+from node.clients.canonical_client import build_client
+from node.clients.exposed_clients import read_exposed_clients
+from node.clients.links import NullRejectionHandler, build_links
 from node.clients.settings_files import paths_named_in
-from node.daemon.interpreter import Interpreter, this_interpreter
-from node.daemon.own_membership import membership_faults
-from node.daemon.ports import ListeningPort, has_old_server, ports_of, server_ports
-from node.daemon.routes import are_encrypted
+from node.daemon.interpreter import PythonBuild, measure_interpreter
+from node.daemon.own_membership import find_membership_problems
+from node.daemon.ports import ListeningPort, has_orphaned_server, list_ports, server_ports
+from node.daemon.route_tls import uses_route_tls
 from node.daemon.startup import check_member, disk_marks, server_settings
-from node.guard.disk import space_of, want_of_room
-from node.keys.files import KeyFileError, load_keys, next_key
+from node.guard.disk import find_space_shortage, measure_disk
+from node.keys.files import KeyFileError, load_keys, load_next_key
 from node.monitoring.certificates import certificate_faults
-from node.monitoring.telemetry import collector_of
-from node.nats.config import ServerSettings, settings_problems
-from node.nats.route_certificates import hosts_of, route_file_fault
-from node.nats.server import ServerError, usable_binary
-from node.network.loading import NetworkError, load_network
+from node.monitoring.telemetry import build_exporter
+from node.nats.config import NatsServerSettings, settings_problems
+from node.nats.route_certificates import list_cluster_hosts, route_file_fault
+from node.nats.server import NatsServerError, find_nats_binary
+from node.network.loader import NetworkError, load_network
 from node.network.network_file import Network
-from node.people.checks import blind, page_faults
-from node.people.origins import origins_of
-from node.people.roster import roster_of
-from node.publishing.flights import BlockKey
-from node.register.register import Register
-from node.register.stored import stored_register
-from node.settlement.shared_funds import unclear_custodians
+from node.people.checks import find_page_problems, find_unserved_users
+from node.people.origins import list_origins
+from node.people.roster import build_roster
+from node.publishing.block_builder import BlockKey
+from node.register.replay import load_network_state
+from node.register.state import NetworkState
+from node.settlement.custodian_coverage import find_coverage_errors
 from node.setup.data_folder import is_running
-from node.setup.key_protection import protection
+from node.setup.key_protection import load_key_protection
 from node.setup.settings import (
     LOOPBACK,
     ClientSettings,
     EmbeddedLedger,
     NodeSettings,
     SettingsError,
-    processors,
-    usual_processes,
+    count_processors,
+    default_process_count,
 )
-from node.setup.toml_folder import misnamed
+from node.setup.toml_folder import find_misnamed_files
 from node.store.file import StoreDowngradedError, StoreOutdatedError
 from node.store.store import STORE_FILE, StoreError, read_store
-from node.store.turn import has_reset_bug
+from node.store.write_lock import has_reset_bug
 
 FREE_BYTES_MIN = 1024**3
 SQLITE_MIN = (3, 37, 0)  # the first with STRICT tables
 
 
-class Verdict(StrEnum):
+class CheckSeverity(StrEnum):
     """The result of a preflight check. error: the node will not run or will not serve a client."""
 
     OK = "ok"
@@ -71,20 +71,20 @@ class Verdict(StrEnum):
     ERROR = "error"
 
 
-class Check(PrintedModel):
+class PreflightCheck(OutputModel):
     """The result of one preflight check. text: what was found, or the problem and its remedy."""
 
     subject: str
-    verdict: Verdict
+    verdict: CheckSeverity
     text: str
 
 
-async def checks_of(settings: NodeSettings) -> list[Check]:
+async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
     """Run all checks that are possible before a node starts."""
     checks = [
-        _python(this_interpreter()),
+        _python(measure_interpreter()),
         _sqlite(sqlite3.sqlite_version_info),
-        enough_processors(settings, processors()),
+        check_processors(settings, count_processors()),
     ]
     try:
         network = load_network(settings.network_file)
@@ -93,7 +93,7 @@ async def checks_of(settings: NodeSettings) -> list[Check]:
         )
         checks += _network(network)
     except NetworkError as error:
-        rest = [*_without_secret(settings), *_ports(settings), *_able("data", _disk(settings))]
+        rest = [*_without_secret(settings), *_ports(settings), *_catch_os_error("data", _disk(settings))]
         return [*checks, _error("network", f"{error}. Keys and clients can be checked then"), *rest]
     try:
         register = _register(settings, network)
@@ -104,45 +104,45 @@ async def checks_of(settings: NodeSettings) -> list[Check]:
         return [*checks, _warning("data", f"{error}; keys and clients can be checked then"), *rest]
     except (StoreError, NetworkError) as error:
         return [*checks, _error("data", error)]
-    checks += _able("keys", _keys(settings, register))
+    checks += _catch_os_error("keys", _keys(settings, register))
     checks += await _ledger(settings, network)
-    checks += _able("clients", _clients(settings, register))
-    checks += [_warning("custodians", one) for one in unclear_custodians(settings.clients, register.now)]
-    checks += _able("page", _page(settings, register))
+    checks += _catch_os_error("clients", _clients(settings, register))
+    checks += [_warning("custodians", one) for one in find_coverage_errors(settings.clients, register.now)]
+    checks += _catch_os_error("page", _page(settings, register))
     checks += _ports(settings)
-    checks += _able("data", _disk(settings))
-    checks += _able("certificates", _certificates(settings))
+    checks += _catch_os_error("data", _disk(settings))
+    checks += _catch_os_error("certificates", _certificates(settings))
     checks += _times(settings)
     checks += _names(settings)
-    checks += _able("old days", elsewhere(settings))
+    checks += _catch_os_error("old days", check_destinations(settings))
     return checks
 
 
-def _able(subject: str, found: Iterator[Check]) -> Iterator[Check]:
+def _catch_os_error(subject: str, found: Iterator[PreflightCheck]) -> Iterator[PreflightCheck]:
     """Yield the checks, and turn an inaccessible file into an error so that the others go on."""
     try:
         yield from found
     except OSError as error:
-        yield _error(subject, unusable(error))
+        yield _error(subject, describe_os_error(error))
 
 
 def _many(count: int, name: str) -> str:
     return f"{count} {name}" if count == 1 else f"{count} {name}s"
 
 
-def _ok(subject: str, text: str) -> Check:
-    return Check(subject=subject, verdict=Verdict.OK, text=text)
+def _ok(subject: str, text: str) -> PreflightCheck:
+    return PreflightCheck(subject=subject, verdict=CheckSeverity.OK, text=text)
 
 
-def _warning(subject: str, text: str) -> Check:
-    return Check(subject=subject, verdict=Verdict.WARNING, text=text)
+def _warning(subject: str, text: str) -> PreflightCheck:
+    return PreflightCheck(subject=subject, verdict=CheckSeverity.WARNING, text=text)
 
 
-def _error(subject: str, error: object) -> Check:
-    return Check(subject=subject, verdict=Verdict.ERROR, text=str(error))
+def _error(subject: str, error: object) -> PreflightCheck:
+    return PreflightCheck(subject=subject, verdict=CheckSeverity.ERROR, text=str(error))
 
 
-def _python(found: Interpreter) -> Check:
+def _python(found: PythonBuild) -> PreflightCheck:
     if found.is_slow:
         text = (
             f"Python {found.release} in {found.prefix} was compiled without optimisation: a node takes a "
@@ -152,7 +152,7 @@ def _python(found: Interpreter) -> Check:
     return _ok("python", f"Python {found.release}, nothing to do")
 
 
-def _sqlite(release: tuple[int, ...]) -> Check:
+def _sqlite(release: tuple[int, ...]) -> PreflightCheck:
     shown = f"SQLite {'.'.join(map(str, release))}"
     if release < SQLITE_MIN:
         needed = ".".join(map(str, SQLITE_MIN))
@@ -168,16 +168,16 @@ def _sqlite(release: tuple[int, ...]) -> Check:
     return _ok("sqlite", f"{shown}, nothing to do")
 
 
-def enough_processors(settings: NodeSettings, there: int) -> Check:
+def check_processors(settings: NodeSettings, there: int) -> PreflightCheck:
     """Check that the machine's processors (`there`) suffice for the node's processes."""
-    usual = usual_processes(there)
-    if (wanted := settings.processes_here) > max(usual, there):
+    usual = default_process_count(there)
+    if (wanted := settings.process_count) > max(usual, there):
         text = f"{wanted} work for the node, and this machine has {there} processors for them"
         return _warning("processes", f"{text}: set `processes` in node.toml to {usual}, or leave it out")
     return _ok("processes", f"{wanted} for the node")
 
 
-def _network(network: Network) -> Iterator[Check]:
+def _network(network: Network) -> Iterator[PreflightCheck]:
     """Check the references between the network's members, institutions and relationships."""
     for broker, investor in network.rules:
         if unknown := [lei for lei in (broker, investor) if lei not in network.by_lei]:
@@ -198,26 +198,26 @@ def _network(network: Network) -> Iterator[Check]:
         )
 
 
-def _register(settings: NodeSettings, network: Network) -> Register:
+def _register(settings: NodeSettings, network: Network) -> NetworkState:
     """The network as the node's store knows it, or as it was founded where there is no store yet."""
     path = settings.data_folder / STORE_FILE
     if not path.exists():
-        return Register(network)
+        return NetworkState(network)
     with closing(read_store(path)) as connection:
-        return stored_register(connection, network)
+        return load_network_state(connection, network)
 
 
-def _keys(settings: NodeSettings, register: Register) -> Iterator[Check]:
+def _keys(settings: NodeSettings, register: NetworkState) -> Iterator[PreflightCheck]:
     try:
-        wrapping = protection(settings)
+        wrapping = load_key_protection(settings)
         keys = load_keys(settings.keys_folder, wrapping)
-        following = next_key(settings.keys_folder, wrapping)
+        following = load_next_key(settings.keys_folder, wrapping)
         check_member(settings, register.genesis, keys)
     except (KeyFileError, SecretFileError, SettingsError) as error:
         yield _error("keys", error)
         return
     owned = [keys.signing, *([following] if following else [])]
-    faults = membership_faults(settings, register, keys, BlockKey(settings.sp, register, owned))
+    faults = find_membership_problems(settings, register, keys, BlockKey(settings.sp, register, owned))
     for about, fault in faults.items():
         yield _warning(about, fault) if about == "member" else _error("member", fault)
     encrypted = "in clear, readable by this user alone"
@@ -228,7 +228,7 @@ def _keys(settings: NodeSettings, register: Register) -> Iterator[Check]:
     )
 
 
-def _without_secret(settings: NodeSettings) -> list[Check]:
+def _without_secret(settings: NodeSettings) -> list[PreflightCheck]:
     """Return an error if the cluster secret is missing or inaccessible."""
     if not isinstance(settings.ledger, EmbeddedLedger):
         return []
@@ -238,11 +238,11 @@ def _without_secret(settings: NodeSettings) -> list[Check]:
     except FileNotFoundError:
         return [_error("ledger", f"there is no {path}: copy it from another member, all need the same")]
     except OSError as error:
-        return [_error("ledger", unreadable(path, error))]
+        return [_error("ledger", describe_read_error(path, error))]
     return []
 
 
-async def _ledger(settings: NodeSettings, network: Network) -> list[Check]:
+async def _ledger(settings: NodeSettings, network: Network) -> list[PreflightCheck]:
     chosen = settings.ledger
     if not isinstance(chosen, EmbeddedLedger):
         return [_warning("ledger", f"external at {', '.join(chosen.servers)}: checked when the node starts")]
@@ -259,24 +259,24 @@ async def _ledger(settings: NodeSettings, network: Network) -> list[Check]:
         checks.append(_error("ledger", text))
     try:
         server = server_settings(settings, chosen, network)
-        binary = await usable_binary(server)
+        binary = await find_nats_binary(server)
         checks.append(_ok("ledger", f"embedded, {binary}, {_many(network.replicas, 'replica')}"))
         checks += [_error("ledger", problem) for problem in settings_problems(server)]
         checks += _routes(settings, network, server)
-    except (SecretFileError, ServerError) as error:
+    except (SecretFileError, NatsServerError) as error:
         checks.append(_error("ledger", error))
     return checks
 
 
-def _routes(settings: NodeSettings, network: Network, server: ServerSettings) -> Iterator[Check]:
+def _routes(settings: NodeSettings, network: Network, server: NatsServerSettings) -> Iterator[PreflightCheck]:
     """Check the routes between the members' nats-servers."""
     if fault := route_file_fault(server):
         yield (_error if is_running(settings.data_folder) else _warning)("routes", fault)
-    if server.cluster_host in LOOPBACK and not LOOPBACK.issuperset(hosts_of(server)):
+    if server.cluster_host in LOOPBACK and not LOOPBACK.issuperset(list_cluster_hosts(server)):
         text = "no other machine can reach: set it to this machine's address, unless a tunnel leads here"
         yield _warning("routes", f"host under [ledger] is {server.cluster_host}, which {text}")
-    if are_encrypted(settings, network):
-        hosts = ", ".join(hosts_of(server))
+    if uses_route_tls(settings, network):
+        hosts = ", ".join(list_cluster_hosts(server))
         yield _ok("routes", f"encrypted. The other members must reach this nats-server as one of {hosts}")
     elif server.routes and server.cluster_host not in LOOPBACK:
         text = (
@@ -285,13 +285,13 @@ def _routes(settings: NodeSettings, network: Network, server: ServerSettings) ->
         yield _warning("routes", text)
 
 
-def _clients(settings: NodeSettings, register: Register) -> Iterator[Check]:
-    exposed = exposed_at(settings.data_folder)
+def _clients(settings: NodeSettings, register: NetworkState) -> Iterator[PreflightCheck]:
+    exposed = read_exposed_clients(settings.data_folder)
     for client in settings.clients:
         yield from _client(client, register.now, settings.provider_bic)
         yield from _link(client, is_served=not exposed.fault(client))
     try:
-        links_of(settings, NothingRefused())
+        build_links(settings, NullRejectionHandler())
         http_settings(settings)
     except SettingsError as error:
         yield _error("links", error)
@@ -303,29 +303,29 @@ def _clients(settings: NodeSettings, register: Register) -> Iterator[Check]:
         yield _warning("clients", f"{name} ({lei}) has delegated to {settings.sp}, but no client has its LEI")
 
 
-def _page(settings: NodeSettings, register: Register) -> Iterator[Check]:
+def _page(settings: NodeSettings, register: NetworkState) -> Iterator[PreflightCheck]:
     if settings.page is None:
-        if settings.people_files:
+        if settings.user_files:
             yield _warning("page", "nobody in people/ can sign in: node.toml has no [page]")
         return
-    entries, faults = roster_of(settings, register.now)
+    entries, faults = build_roster(settings, register.now)
     faults += settings.page.check_approvals(register.now.by_lei)
-    for fault in (*page_faults(settings.page), *faults):
+    for fault in (*find_page_problems(settings.page), *faults):
         yield _error("page", fault)
-    for text in blind(entries, register.served_by(settings.sp)):
+    for text in find_unserved_users(entries, register.served_by(settings.sp)):
         yield _warning("page", text)
     many = "1 person" if len(entries) == 1 else f"{len(entries)} people"
-    yield _ok("page", f"{origins_of(settings.page)[0]}, for {many}")
+    yield _ok("page", f"{list_origins(settings.page)[0]}, for {many}")
 
 
-def _client(settings: ClientSettings, network: Network, provider_bic: str | None) -> Iterator[Check]:
+def _client(settings: ClientSettings, network: Network, provider_bic: str | None) -> Iterator[PreflightCheck]:
     subject = f"client {settings.name}"
     if settings.institution not in network.by_lei:
         text = "is not in this network, as far as this node knows"
         yield _error(subject, f"institution {settings.institution} {text}")
         return
     try:
-        client = client_of(settings, network, provider_bic)
+        client = build_client(settings, network, provider_bic)
     except (MappingError, SettingsError) as error:
         yield _error(subject, error)
     else:
@@ -334,17 +334,17 @@ def _client(settings: ClientSettings, network: Network, provider_bic: str | None
         yield _ok(subject, f"{client.institution.name}, {format_and_link}")
 
 
-def _link(client: ClientSettings, *, is_served: bool) -> Iterator[Check]:
+def _link(client: ClientSettings, *, is_served: bool) -> Iterator[PreflightCheck]:
     subject, link = f"client {client.name}", client.link
     if link.caution:
         yield (_warning if is_served else _error)(subject, link.caution)
-    for fault in folder_faults(link):
+    for fault in find_folder_problems(link):
         yield _error(subject, fault)
-    if link.names_nothing:  # other patterns of the client may take files
-        yield _warning(subject, link.names_nothing)
+    if link.pattern_warning:  # other patterns of the client may take files
+        yield _warning(subject, link.pattern_warning)
 
 
-def folder_faults(link: LinkSettings) -> Iterator[str]:
+def find_folder_problems(link: LinkSettings) -> Iterator[str]:
     """Yield the reasons why this OS user cannot use a link's folders."""
     for folder in link.folders:
         if fault := _unusable(folder, "the client's files must have a folder"):
@@ -358,18 +358,18 @@ def _unusable(folder: Path, needed: str) -> str:
     if not existing.is_dir():
         return f"{shown} is a file, where {needed}: move it away"
     if not os.access(existing, os.R_OK | os.W_OK | os.X_OK):
-        return f"{shown} {unwritable(existing)}"
+        return f"{shown} {describe_unwritable(existing)}"
     if os.statvfs(existing).f_blocks == 0:  # such as /proc
         return f"{normpath(folder)} cannot be made: {shown} holds no files of anybody's"
     return ""
 
 
-def _ports(settings: NodeSettings) -> Iterator[Check]:
+def _ports(settings: NodeSettings) -> Iterator[PreflightCheck]:
     """Whether each port is free; those of a running node are its own."""
     uses: dict[tuple[str, int], dict[str, ListeningPort]] = {}
-    for port in ports_of(settings):
+    for port in list_ports(settings):
         uses.setdefault((port.host, port.port), {})[port.setting] = port
-    running, old = is_running(settings.data_folder), has_old_server(settings)
+    running, old = is_running(settings.data_folder), has_orphaned_server(settings)
     if old and not running:
         yield _warning(
             "ports", "the nats-server of a node that was killed still runs: `yakujo run` ends it first"
@@ -383,14 +383,14 @@ def _ports(settings: NodeSettings) -> Iterator[Check]:
             yield _error("ports", reason)
 
 
-def _disk(settings: NodeSettings) -> Iterator[Check]:
+def _disk(settings: NodeSettings) -> Iterator[PreflightCheck]:
     folder = settings.data_folder
     if fault := _unusable(folder, "the node needs a folder"):
         yield _error("data", fault)
         return
-    space = space_of(folder)
+    space = measure_disk(folder)
     shown = f"{folder}, {space.free_bytes / 1024**3:.1f} GiB free"
-    if want := want_of_room(space, disk_marks(settings), is_low=False):
+    if want := find_space_shortage(space, disk_marks(settings), is_low=False):
         yield _warning("data", f"clients' messages will be rejected: {want}")
     elif space.free_bytes < FREE_BYTES_MIN:
         yield _warning("data", f"{shown}: make room")
@@ -398,12 +398,12 @@ def _disk(settings: NodeSettings) -> Iterator[Check]:
         yield _ok("data", shown)
 
 
-def _certificates(settings: NodeSettings) -> Iterator[Check]:
+def _certificates(settings: NodeSettings) -> Iterator[PreflightCheck]:
     for text in certificate_faults(settings).values():
         yield _warning("certificates", text)
 
 
-def _times(settings: NodeSettings) -> Iterator[Check]:
+def _times(settings: NodeSettings) -> Iterator[PreflightCheck]:
     """Times of day that were written as a number, such as 2.30: they lie some seconds after midnight."""
     times = {"scrub_at": settings.scrub_at}
     if settings.old_days is not None:
@@ -414,7 +414,7 @@ def _times(settings: NodeSettings) -> Iterator[Check]:
             yield _warning("settings", text)
 
 
-def _names(settings: NodeSettings) -> Iterator[Check]:
+def _names(settings: NodeSettings) -> Iterator[PreflightCheck]:
     """Warn of client and user files that the node ignores, and of unexpanded ~ or $ in paths."""
     if settings.file is not None:
         own = settings.file.parent
@@ -424,11 +424,11 @@ def _names(settings: NodeSettings) -> Iterator[Check]:
                 text = f"{normpath(path)} has a folder of the name {strange}: write the whole path instead"
                 yield _warning("settings", text)
         for subject in ("clients", "people"):
-            for text in misnamed(settings.file.parent / subject):
+            for text in find_misnamed_files(settings.file.parent / subject):
                 yield _warning(subject, text)
 
 
-def elsewhere(settings: NodeSettings) -> Iterator[Check]:
+def check_destinations(settings: NodeSettings) -> Iterator[PreflightCheck]:
     """Check the folder for archived days and the settings of the telemetry collector."""
     if settings.old_days is not None:
         folder = settings.old_days.folder
@@ -438,7 +438,7 @@ def elsewhere(settings: NodeSettings) -> Iterator[Check]:
             text = "is no folder that this user can write to: make or mount it, or old days stay in the store"
             yield _warning("old days", f"{folder} {text}")
     try:
-        if collector := collector_of(settings):
+        if collector := build_exporter(settings):
             collector.close()
     except SettingsError as error:
         yield _error("telemetry", error)

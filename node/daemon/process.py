@@ -12,14 +12,14 @@ import structlog
 
 import adapters
 import node
-from adapters.crash_report import kind_of
+from adapters.crash_report import describe_error
 from adapters.errors import YakujoError
-from adapters.unreadable import unusable
-from node.base.cancellation import heed_cancellation
+from adapters.file_errors import describe_os_error
+from node.base.cancellation import patch_wait_for
 from node.base.exit_codes import ENDED, NOT_DONE, STOPPED, TRY_AGAIN
-from node.base.systemd import ask_for_time, notify
+from node.base.systemd import extend_start_timeout, notify
 from node.daemon.compose import run_node
-from node.daemon.operating import read_again
+from node.daemon.operator_commands import request_reload
 from node.setup.settings import NodeSettings
 
 _OURS = tuple(Path(package.__path__[0]) for package in (node, adapters))
@@ -29,21 +29,21 @@ log = structlog.get_logger(__name__)
 
 def serve(settings: NodeSettings) -> int:
     """Run a node until a signal or an error stops it, and return the process's exit code."""
-    heed_cancellation()
+    patch_wait_for()
     try:
         asyncio.run(_until_told(settings))
     except asyncio.CancelledError:
         log.info("node ended", sp=settings.sp)
         return ENDED
     except BaseExceptionGroup as group:
-        return _told(list(_leaves(group)))
+        return _log_errors(list(_leaves(group)))
     except Exception as error:  # noqa: BLE001 - whatever it is, the log says so and the exit code too
-        return _told([error])
+        return _log_errors([error])
     return ENDED
 
 
 async def _until_told(settings: NodeSettings) -> None:
-    starting = asyncio.create_task(ask_for_time(), name="start")
+    starting = asyncio.create_task(extend_start_timeout(), name="start")
 
     def ready() -> None:
         starting.cancel()
@@ -71,7 +71,7 @@ async def _until_told(settings: NodeSettings) -> None:
                 os.dup2(os.open(os.devnull, os.O_WRONLY), stream)
             end()
         else:
-            read_again(settings)
+            request_reload(settings)
 
     loop.add_signal_handler(signal.SIGHUP, hung_up)
     await running
@@ -94,18 +94,18 @@ def _leaves(group: BaseExceptionGroup[BaseException]) -> Iterator[BaseException]
             yield error
 
 
-def _told(errors: list[BaseException]) -> int:
+def _log_errors(errors: list[BaseException]) -> int:
     """Log each error with the part of the node it came from; the gravest exit code."""
-    codes = {_tell(error) for error in errors}
+    codes = {_log_error(error) for error in errors}
     return next(code for code in (STOPPED, NOT_DONE, TRY_AGAIN) if code in codes)
 
 
-def _tell(error: BaseException) -> int:
+def _log_error(error: BaseException) -> int:
     if not isinstance(error, YakujoError | OSError):
-        told = kind_of(error)
+        told = describe_error(error)
         log.critical("node stopped by an internal error", part=_part(error), reason=told, exc_info=error)
         return STOPPED
-    reason = (unusable(error) if isinstance(error, OSError) else str(error)) or type(error).__name__
+    reason = (describe_os_error(error) if isinstance(error, OSError) else str(error)) or type(error).__name__
     code = error.exit_code if isinstance(error, YakujoError) else TRY_AGAIN
     log.critical("node stopped", part=_part(error), reason=reason, exit_code=code)
     return code

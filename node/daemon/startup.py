@@ -5,30 +5,30 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack, asynccontextmanager, closing, nullcontext
 from dataclasses import dataclass
 
-from adapters.secret_files import secret_text_in
+from adapters.secret_files import read_secret_text
 from canonical.contracts import CONTRACTS
-from node.contracts.determinism import contract_findings, is_judged
-from node.daemon.routes import Routes
-from node.guard.disk import DiskMarks
-from node.guard.external_server import ExternalGuard
-from node.guard.own_server import GuardSettings, ServerGuard
+from node.contracts.determinism import are_sources_checked, lint_versions
+from node.daemon.route_tls import RouteTlsManager
+from node.guard.disk import DiskThresholds
+from node.guard.external_server import ExternalWatchdog
+from node.guard.own_server import EmbeddedWatchdog, WatchdogSettings
 from node.keys.keyring import KeyRing
-from node.keys.node_keys import NodeKeys, signing_text
+from node.keys.node_keys import NodeKeys, format_signing_key
 from node.ledger.ledger import Ledger, LedgerUnavailableError
-from node.nats.config import ServerSettings
+from node.nats.config import NatsServerSettings
 from node.nats.jetstream import JetStreamLedger, LedgerSettings
 from node.nats.server import EmbeddedServer
 from node.network.network_file import Network
-from node.recovery.generation import Generation, generation_in, in_generation
-from node.recovery.refilling import may_make_stream, take_up
-from node.register.stored import stored_register
+from node.recovery.generation import Generation, load_current_generation, name_for_generation
+from node.recovery.stream_refill import may_create_stream, prepare_stream
+from node.register.replay import load_network_state
 from node.replica.replica import head
 from node.setup.data_folder import STREAM, server_folder
 from node.setup.settings import EmbeddedLedger, ExternalLedger, NodeSettings, SettingsError
 from node.store.store import STORE_FILE, Store, read_store
 
 
-class Gate:
+class IntakeGate:
     """A flag for whether there is disk space for clients' messages, set by the watchdog."""
 
     def __init__(self) -> None:
@@ -40,27 +40,27 @@ class Gate:
 
 
 @dataclass(frozen=True, slots=True)
-class Attached:
+class LedgerAttachment:
     """An open ledger with its server's watchdog, the intake gate and, if embedded, the route manager."""
 
     ledger: Ledger
-    guard: ServerGuard | ExternalGuard
-    gate: Gate
-    routes: Routes | None
+    guard: EmbeddedWatchdog | ExternalWatchdog
+    gate: IntakeGate
+    routes: RouteTlsManager | None
 
 
 @asynccontextmanager
-async def attached(
+async def attach_ledger(
     settings: NodeSettings, network: Network, ring: KeyRing, store: Store, *, create: bool
-) -> AsyncIterator[Attached]:
+) -> AsyncIterator[LedgerAttachment]:
     """Connect to the ledger and verify it, starting the embedded nats-server if one is configured.
 
     create: the node has read nothing yet, and may create the first generation's stream.
     """
     path = settings.data_folder / STORE_FILE
-    generation = generation_in(settings.network_file, network)
-    may_make = may_make_stream(path, generation, is_new=create)
-    gate, is_there = Gate(), asyncio.Event()
+    generation = load_current_generation(settings.network_file, network)
+    may_make = may_create_stream(path, generation, is_new=create)
+    gate, is_there = IntakeGate(), asyncio.Event()
     async with AsyncExitStack() as stack:
         archive = stack.enter_context(closing(read_store(path)))
 
@@ -71,28 +71,28 @@ async def attached(
             return is_there.is_set() and ledger.is_gone
 
         def members() -> tuple[str, ...]:
-            return tuple(member.sp for member in stored_register(archive, network).now.members)
+            return tuple(member.sp for member in load_network_state(archive, network).now.members)
 
         guarded, chosen = _guarded(settings, network, members, generation), settings.ledger
-        guard: ServerGuard | ExternalGuard
-        routes: Routes | None = None
+        guard: EmbeddedWatchdog | ExternalWatchdog
+        routes: RouteTlsManager | None = None
         if isinstance(chosen, EmbeddedLedger):
             own = server_settings(settings, chosen, network)
-            guard = ServerGuard(own, guarded, archived=archived, accepting=gate.set, is_gone=is_gone)
-            routes = Routes(settings, network, guard.server, ring.signing)
-            routes.prepare(stored_register(archive, network), is_new=head(archive).sequence == 0)
+            guard = EmbeddedWatchdog(own, guarded, archived=archived, accepting=gate.set, is_gone=is_gone)
+            routes = RouteTlsManager(settings, network, guard.server, ring.signing)
+            routes.prepare(load_network_state(archive, network), is_new=head(archive).sequence == 0)
             access = _to_own(await stack.enter_async_context(guard.server))
         else:
             fence, accepting = chosen.fence_command, gate.set
-            guard = ExternalGuard(
+            guard = ExternalWatchdog(
                 chosen.monitoring, guarded, fence_command=fence, accepting=accepting, is_gone=is_gone
             )
             access = await _to_external(guard, chosen)
         ledger = _ledger(settings, network, access, guarded.stream, create=may_make)
         await _entered(ledger, routes, stack, store)
-        await take_up(ledger, path, generation)
+        await prepare_stream(ledger, path, generation)
         is_there.set()
-        yield Attached(ledger, guard, gate, routes)
+        yield LedgerAttachment(ledger, guard, gate, routes)
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,14 +123,14 @@ def _ledger(
 
 
 async def _entered(
-    ledger: JetStreamLedger, routes: Routes | None, stack: AsyncExitStack, store: Store
+    ledger: JetStreamLedger, routes: RouteTlsManager | None, stack: AsyncExitStack, store: Store
 ) -> None:
     """Attach to the ledger. Raises LedgerUnavailableError with the reasons for the server's isolation."""
     try:
-        async with routes.telling_alone(store) if routes is not None else nullcontext():
+        async with routes.alarm_while_isolated(store) if routes is not None else nullcontext():
             await stack.enter_async_context(ledger)
     except LedgerUnavailableError as error:
-        why = await routes.why_alone() if routes is not None else ""
+        why = await routes.explain_isolation() if routes is not None else ""
         raise LedgerUnavailableError(f"{error}{why}") from error
 
 
@@ -138,10 +138,10 @@ def _to_own(server: EmbeddedServer) -> _Access:
     return _Access((server.url,), server.user, server.password, server.monitoring)
 
 
-async def _to_external(guard: ExternalGuard, chosen: ExternalLedger) -> _Access:
+async def _to_external(guard: ExternalWatchdog, chosen: ExternalLedger) -> _Access:
     """Return an external server's credentials, once the watchdog has checked it."""
     await guard.check()
-    password = secret_text_in(chosen.password_file)
+    password = read_secret_text(chosen.password_file)
     return _Access(chosen.servers, chosen.user, password, chosen.monitoring)
 
 
@@ -150,9 +150,9 @@ def _guarded(
     network: Network,
     members: Callable[[], tuple[str, ...]],
     generation: Generation | None,
-) -> GuardSettings:
-    return GuardSettings(
-        stream=in_generation(STREAM, generation),
+) -> WatchdogSettings:
+    return WatchdogSettings(
+        stream=name_for_generation(STREAM, generation),
         replicas=network.replicas,
         members=members,
         folder=settings.data_folder,
@@ -160,29 +160,29 @@ def _guarded(
     )
 
 
-def disk_marks(settings: NodeSettings) -> DiskMarks:
+def disk_marks(settings: NodeSettings) -> DiskThresholds:
     """Return the disk space thresholds at which a node rejects messages and accepts them again."""
-    return DiskMarks(
+    return DiskThresholds(
         full_percent=settings.disk.full_percent,
         low_bytes=settings.disk.low_bytes,
         resume_bytes=settings.disk.low_bytes // 4,
     )
 
 
-def server_settings(settings: NodeSettings, chosen: EmbeddedLedger, network: Network) -> ServerSettings:
+def server_settings(settings: NodeSettings, chosen: EmbeddedLedger, network: Network) -> NatsServerSettings:
     """Build the embedded nats-server's settings. Different generations never form one cluster."""
-    generation = generation_in(settings.network_file, network)
-    return ServerSettings(
+    generation = load_current_generation(settings.network_file, network)
+    return NatsServerSettings(
         name=settings.sp,
         directory=server_folder(settings),
         client_port=chosen.client_port,
         cluster_port=chosen.cluster_port,
         monitor_port=chosen.monitor_port,
-        cluster=in_generation(f"yakujo-{network.id.hex()[:16]}", generation),
-        cluster_secret=secret_text_in(chosen.cluster_secret_file).strip(),
+        cluster=name_for_generation(f"yakujo-{network.id.hex()[:16]}", generation),
+        cluster_secret=read_secret_text(chosen.cluster_secret_file).strip(),
         routes=chosen.routes,
         cluster_host=chosen.host,
-        stream=in_generation(STREAM, generation),
+        stream=name_for_generation(STREAM, generation),
     )
 
 
@@ -191,9 +191,9 @@ def check_contracts() -> None:
 
     Syntax trees are inspected only if the sources differ from the release, because that takes seconds.
     """
-    if is_judged():
+    if are_sources_checked():
         return
-    found = [str(finding) for finding in contract_findings(*CONTRACTS)]
+    found = [str(finding) for finding in lint_versions(*CONTRACTS)]
     if found:
         raise SettingsError(
             "the matching versions installed here differ from the released ones: "
@@ -207,7 +207,7 @@ def check_member(settings: NodeSettings, network: Network, keys: NodeKeys) -> No
     Members, keys and delegations may have changed since the network file was made, so
     node.daemon.own_membership checks them once the node has caught up.
     """
-    own = signing_text(keys.signing.public_key())
+    own = format_signing_key(keys.signing.public_key())
     for member in network.members:
         if member.signing_key == own and member.sp != settings.sp:
             raise SettingsError(

@@ -3,10 +3,10 @@
 from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
-from node.base.named_tasks import Named
+from node.base.named_tasks import NamedTask
 from node.base.worker_process import Worker, WorkerProcess
-from node.inbound import reader
-from node.judges import judge
+from node.inbound import parse_worker
+from node.judges import match_worker
 from node.keys.node_keys import NodeKeys
 from node.network.network_file import Network
 from node.setup.settings import NodeSettings
@@ -14,13 +14,13 @@ from node.setup.settings import NodeSettings
 READS_BESIDE: Final = 3  # processes beside the writer, one of which reads
 
 
-class Workers(NamedTuple):
+class NodeWorkers(NamedTuple):
     """A node's worker processes. judges: the match workers. reader: parses clients' messages, if any."""
 
     judges: tuple[Worker, ...] = ()
     reader: Worker | None = None
 
-    def tasks(self) -> Iterator[Named]:
+    def tasks(self) -> Iterator[NamedTask]:
         """Yield the named tasks that keep the workers running."""
         for number, one in enumerate(self.judges, 1):
             yield f"judge {number}", one.run()
@@ -28,15 +28,17 @@ class Workers(NamedTuple):
             yield "reader", self.reader.run()
 
 
-MakeWorkers = Callable[[NodeSettings, Network, NodeKeys], Workers]
+MakeWorkers = Callable[[NodeSettings, Network, NodeKeys], NodeWorkers]
 
 
-def workers_of(settings: NodeSettings, network: Network, keys: NodeKeys) -> Workers:
+def build_workers(settings: NodeSettings, network: Network, keys: NodeKeys) -> NodeWorkers:
     """Create the match workers and, from four processes on, one reader, which saves the writer less."""
-    others = settings.processes_here - 1
-    judged = judge.setup_of(settings, network, keys)
+    others = settings.process_count - 1
+    judged = match_worker.build_worker_setup(settings, network, keys)
     reads = (
-        WorkerProcess(reader.__name__, reader.setup_of(settings, network)) if others >= READS_BESIDE else None
+        WorkerProcess(parse_worker.__name__, parse_worker.build_parser_setup(settings, network))
+        if others >= READS_BESIDE
+        else None
     )
-    judges = (WorkerProcess(judge.__name__, judged) for _ in range(others - (reads is not None)))
-    return Workers(tuple(judges), reads)
+    judges = (WorkerProcess(match_worker.__name__, judged) for _ in range(others - (reads is not None)))
+    return NodeWorkers(tuple(judges), reads)

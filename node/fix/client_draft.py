@@ -14,17 +14,17 @@ from pydantic import TypeAdapter, ValidationError
 from adapters.errors import YakujoError
 from adapters.links.fix.settings import CompId, FixLinkSettings
 from adapters.mapping.file import load_mapping
-from node.fix.evidence import TYPES, Parties, RecordedHeader
-from node.fix.lessons import Sure
+from node.fix.conventions import InferenceConfidence
+from node.fix.log_evidence import TYPES, LogParties, RecordedHeader
+from node.setup.package_data import shared_folder
 from node.setup.settings import ClientSettings
-from node.setup.shipped import shared_folder
 
 _UNKNOWN = "FILL IN"
 ADMINISTRATIVE = frozenset(("0", "1", "2", "3", "4", "5", "A"))
 _TABLES = ("", "reads", "copies", "link")
 
 
-class NoExampleError(YakujoError):
+class UnsupportedFixVersionError(YakujoError):
     """The node has no mappings for the client's FIX version; the text lists the supported versions."""
 
 
@@ -36,7 +36,7 @@ class ClientDraft:
     remarks: dict[tuple[str, str], str] = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)  # what has to be done by hand
 
-    def put(self, table: str, name: str, value: Any, sure: Sure, why: str = "") -> None:
+    def put(self, table: str, name: str, value: Any, sure: InferenceConfidence, why: str = "") -> None:
         """Set one value, with its confidence and a short reason."""
         self.settings[table][name] = value
         self.remarks[table, name] = f"{sure}: {why}" if why else sure.value
@@ -63,22 +63,30 @@ class ClientDraft:
         yield from (f"# {note}" for note in self.notes)
 
 
-def draft_of(parties: Parties, heard: Sequence[RecordedHeader]) -> ClientDraft:
+def draft_client_file(parties: LogParties, heard: Sequence[RecordedHeader]) -> ClientDraft:
     """Draft a client's settings from a log. heard: all messages between the two parties."""
     example = _example(heard, parties)
     draft = ClientDraft()
     name = re.sub(r"[^a-z0-9._-]+", "-", parties.client.lower()).strip("-._") or "client"
-    draft.put("", "name", name, Sure.GUESS, "any name does")
-    draft.put("", "institution", _UNKNOWN, Sure.GUESS, "the LEI that the client speaks for: the log has none")
-    draft.put("", "format", "fix", Sure.CERTAIN)
-    draft.put("", "mappings", example.mappings, Sure.CERTAIN, "the shipped ones for this version")
+    draft.put("", "name", name, InferenceConfidence.GUESS, "any name does")
+    draft.put(
+        "",
+        "institution",
+        _UNKNOWN,
+        InferenceConfidence.GUESS,
+        "the LEI that the client speaks for: the log has none",
+    )
+    draft.put("", "format", "fix", InferenceConfidence.CERTAIN)
+    draft.put(
+        "", "mappings", example.mappings, InferenceConfidence.CERTAIN, "the shipped ones for this version"
+    )
     _put_messages(draft, parties, heard, example)
     _put_link(draft, parties, heard)
     return draft
 
 
 def _put_messages(
-    draft: ClientDraft, parties: Parties, heard: Sequence[RecordedHeader], example: ClientSettings
+    draft: ClientDraft, parties: LogParties, heard: Sequence[RecordedHeader], example: ClientSettings
 ) -> None:
     """Draft the message types that the client sends, and the copies that it received in the log."""
     sent = {one.type: one.recorded.line for one in reversed(heard) if one.sender == parties.client}
@@ -87,11 +95,19 @@ def _put_messages(
     others = {kind: kind for kind in sent if kind.isalnum() and _is_read(folder / f"{kind}.toml")}
     for native, mapping in (others | example.reads).items():
         line = sent.get(native)
-        sure, why = (Sure.CERTAIN, f"line {line}") if line else (Sure.GUESS, "usual, but not in the log")
+        sure, why = (
+            (InferenceConfidence.CERTAIN, f"line {line}")
+            if line
+            else (InferenceConfidence.GUESS, "usual, but not in the log")
+        )
         draft.put("reads", native, mapping, sure, why)
     for kind, mapping in example.copies.items():
         line = came.get(mapping.partition(".")[0])
-        sure, why = (Sure.LIKELY, f"it receives such, line {line}") if line else (Sure.GUESS, "usual")
+        sure, why = (
+            (InferenceConfidence.LIKELY, f"it receives such, line {line}")
+            if line
+            else (InferenceConfidence.GUESS, "usual")
+        )
         draft.put("copies", kind.value, mapping, sure, why)
 
 
@@ -100,33 +116,44 @@ def _is_read(mapping: Path) -> bool:
     return mapping.exists() and bool(load_mapping(mapping).says)
 
 
-def _put_link(draft: ClientDraft, parties: Parties, heard: Sequence[RecordedHeader]) -> None:
+def _put_link(draft: ClientDraft, parties: LogParties, heard: Sequence[RecordedHeader]) -> None:
     logons = [one for one in heard if one.type == "A"]
     first = logons[0] if logons else None
     connects = first is None or first.sender == parties.client
     where = f"line {first.recorded.line}" if first else ""
-    sure = Sure.CERTAIN if first else Sure.GUESS
-    draft.put("link", "kind", "fix", Sure.CERTAIN)
+    sure = InferenceConfidence.CERTAIN if first else InferenceConfidence.GUESS
+    draft.put("link", "kind", "fix", InferenceConfidence.CERTAIN)
     why = f"who logs on first, {where}" if first else "the log has no logon"
     draft.put("link", "role", "acceptor" if connects else "initiator", sure, why)
-    draft.put("link", "begin_string", heard[0].begin_string, Sure.CERTAIN, f"line {heard[0].recorded.line}")
+    draft.put(
+        "link",
+        "begin_string",
+        heard[0].begin_string,
+        InferenceConfidence.CERTAIN,
+        f"line {heard[0].recorded.line}",
+    )
     why = "what the client calls the other side today, so it need not change" if parties.other else ""
-    draft.put("link", "sender_comp_id", parties.other, Sure.CERTAIN, why)
-    draft.put("link", "target_comp_id", parties.client, Sure.CERTAIN if parties.certain else Sure.LIKELY)
+    draft.put("link", "sender_comp_id", parties.other, InferenceConfidence.CERTAIN, why)
+    draft.put(
+        "link",
+        "target_comp_id",
+        parties.client,
+        InferenceConfidence.CERTAIN if parties.certain else InferenceConfidence.LIKELY,
+    )
     for comp_id in (parties.other, parties.client):
         if fault := _fault_of(comp_id):
             draft.notes.append(f"The node cannot have the CompID {comp_id!r}: {fault}")
-    draft.put("link", "host", "127.0.0.1", Sure.GUESS, "not in the log")
-    draft.put("link", "port", 9876, Sure.GUESS, "not in the log")
+    draft.put("link", "host", "127.0.0.1", InferenceConfidence.GUESS, "not in the log")
+    draft.put("link", "port", 9876, InferenceConfidence.GUESS, "not in the log")
     beats = first.value("108") if first else ""
     if re.fullmatch(r"[1-9]\d{0,2}", beats):
-        draft.put("link", "heartbeat_seconds", int(beats), Sure.CERTAIN, where)
+        draft.put("link", "heartbeat_seconds", int(beats), InferenceConfidence.CERTAIN, where)
     restarts = [one for one in logons if one.sender == parties.client and one.value("34") == "1"]
     plain = [one for one in restarts if one.value("141") != "Y"]
     if len(plain) > 1:
         lines = f"lines {plain[0].recorded.line} and {plain[1].recorded.line}"
         why = f"its numbers restart, {lines}; start_time and end_time instead, if that is once a day"
-        draft.put("link", "reset_on", ["logon"], Sure.LIKELY, why)
+        draft.put("link", "reset_on", ["logon"], InferenceConfidence.LIKELY, why)
     login = next((one for one in logons if one.value("553")), None)
     if login is not None:
         draft.notes.append(
@@ -144,7 +171,7 @@ def _fault_of(comp_id: str) -> str:
     return ""
 
 
-def _example(heard: Sequence[RecordedHeader], parties: Parties) -> ClientSettings:
+def _example(heard: Sequence[RecordedHeader], parties: LogParties) -> ClientSettings:
     """The shipped example for the client's version and role; of the same version if there is none."""
     begin = heard[0].begin_string
     files = sorted((shared_folder("conf") / "clients").glob("*.toml"))
@@ -153,7 +180,7 @@ def _example(heard: Sequence[RecordedHeader], parties: Parties) -> ClientSetting
     versions = {c.link.begin_string: c for c in found if isinstance(c.link, FixLinkSettings)}
     if begin not in versions:
         known = ", ".join(sorted(versions))
-        raise NoExampleError(
+        raise UnsupportedFixVersionError(
             f"the log has {begin}, and the node speaks {known}: ask the client for one of them"
         )
     alike = [c for c in found if isinstance(c.link, FixLinkSettings) and c.link.begin_string == begin]

@@ -4,11 +4,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from adapters.errors import YakujoError
-from adapters.formats.fix.dictionary import FixDictionary, installed
+from adapters.formats.fix.dictionary import FixDictionary, get_installed_path
 from adapters.formats.fix.format import FixFormat
 from adapters.formats.fix.settings import FixSettings
 from adapters.links.copies.settings import CopiesLinkSettings
-from adapters.links.fix.sent_record import notes_in
+from adapters.links.fix.sent_record import read_sent_numbers
 from adapters.links.fix.settings import FixLinkSettings
 from node.setup.settings import ClientSettings, NodeSettings
 
@@ -34,7 +34,7 @@ class FixClient:
         """Return outbound sequence numbers since the last reset, by delivery id."""
         if self.session is None:
             return {}
-        notes = notes_in(data_folder / self.session.kind / f"{self.session.name}.sent")
+        notes = read_sent_numbers(data_folder / self.session.kind / f"{self.session.name}.sent")
         return {note.id: note.number for note in notes if note.epoch == notes[-1].epoch}
 
     @property
@@ -66,8 +66,8 @@ class FixClient:
         found = self.settings.whole_format
         assert isinstance(found, FixSettings)
         carries = found.begin_string == "FIXT.1.1"
-        own = found.data_dictionary or installed("FIX.5.0SP2" if carries else found.begin_string)
-        return (installed(found.begin_string), own) if carries else (own,)
+        own = found.data_dictionary or get_installed_path("FIX.5.0SP2" if carries else found.begin_string)
+        return (get_installed_path(found.begin_string), own) if carries else (own,)
 
     @property
     def dictionary(self) -> FixDictionary:
@@ -75,12 +75,12 @@ class FixClient:
         return self.codec.dictionary
 
 
-def speaks_fix(client: ClientSettings) -> bool:
+def uses_fix(client: ClientSettings) -> bool:
     """Return whether a client's messages are FIX, over a session or in files."""
     return isinstance(client.format, FixSettings)
 
 
-def comp_id_of(client: ClientSettings) -> str:
+def get_comp_id(client: ClientSettings) -> str:
     """Return a client's SenderCompID (49); empty if it has no session here."""
     link = client.link
     if isinstance(link, CopiesLinkSettings):
@@ -88,7 +88,7 @@ def comp_id_of(client: ClientSettings) -> str:
     return link.target_comp_id if isinstance(link, FixLinkSettings) else ""
 
 
-def fix_client(settings: NodeSettings, name: str) -> FixClient:
+def load_fix_client(settings: NodeSettings, name: str) -> FixClient:
     """Load the node's FIX client called `name`.
 
     Raises NoFixClientError, or DictionaryError if its data dictionary is unusable.

@@ -3,15 +3,15 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from adapters.format import Decoded
+from adapters.format import NativeMessage
 from canonical.answer import AnswerStatus
 from canonical.message import Role
 from node.clients.client import Client
 from node.fix.clients import FixClient
-from node.fix.deal import FIGURES, FIRST, Deal, Saying
-from node.fix.examples import ExampleMaker, FixExample
-from node.fix.stage import PlayedTrade, Spoken
-from node.fix.vocabulary import read_by
+from node.fix.examples import FixExample, FixExampleBuilder
+from node.fix.sample_trade import FIGURES, FIRST, SampleSubmission, SampleTrade
+from node.fix.tag_usage import find_tags_read
+from node.fix.trade_simulator import SimulatedMessage, TradeSimulator
 from node.network.network_file import Network
 
 _NO_DATE = "20261131"
@@ -22,19 +22,21 @@ class ConversationScene:
     """One step of a sample FIX conversation: a one-sentence title and its messages."""
 
     title: str
-    spoken: tuple[Spoken, ...]
+    spoken: tuple[SimulatedMessage, ...]
 
 
-def conversation(
-    speaking: FixClient, client: Client, network: Network, deal: Deal, sampler: ExampleMaker
+def simulate_conversation(
+    speaking: FixClient, client: Client, network: Network, deal: SampleTrade, sampler: FixExampleBuilder
 ) -> tuple[ConversationScene, ...]:
     """Simulate a sample conversation and return its steps, omitting those the mappings cannot express."""
-    script = _Script(PlayedTrade(speaking, client, network, deal), client, deal, sampler)
+    script = _Script(TradeSimulator(speaking, client, network, deal), client, deal, sampler)
     return tuple(scene for scene in script.scenes() if scene.spoken)
 
 
 class _Script:
-    def __init__(self, stage: PlayedTrade, client: Client, deal: Deal, sampler: ExampleMaker) -> None:
+    def __init__(
+        self, stage: TradeSimulator, client: Client, deal: SampleTrade, sampler: FixExampleBuilder
+    ) -> None:
         self._stage = stage
         self._client = client
         self._deal = deal
@@ -49,11 +51,11 @@ class _Script:
             self._other_speaks()
             yield self._scene("The broker reports the trade")
         for example in self._own("REF-1")[:1]:
-            self._stage.client_says(self._misdated(example.decoded))
+            self._stage.send_from_client(self._misdated(example.decoded))
         yield self._scene("A message with a date that does not exist is rejected, and changes nothing")
         wrong = self._own("REF-1", mistaken=True)
         for example in wrong:
-            self._stage.client_says(example.decoded)
+            self._stage.send_from_client(example.decoded)
         has_figures = any(FIGURES[self._deal.own.role] in example.kinds for example in wrong)
         mistake = "It rounds the consumption tax half up" if has_figures else "Its price is one yen too high"
         if self._other is Role.INVESTOR:
@@ -63,7 +65,7 @@ class _Script:
         else:
             yield self._scene(f"The client corrects it. {mistake}, unlike the broker")
         for example in self._own("REF-2", replaces="REF-1"):
-            self._stage.client_says(example.decoded)
+            self._stage.send_from_client(example.decoded)
         yield self._scene("The client replaces its message, and the trade matches")
 
     def _scene(self, title: str) -> ConversationScene:
@@ -72,7 +74,7 @@ class _Script:
 
     def _other_speaks(self) -> AnswerStatus | None:
         kinds = FIRST[self._other], FIGURES[self._other]
-        return self._stage.other_says(*(self._deal.message(kind, "OTHER-1") for kind in kinds))
+        return self._stage.send_from_counterparty(*(self._deal.message(kind, "OTHER-1") for kind in kinds))
 
     def _own(self, reference: str, *, mistaken: bool = False, **more: str) -> list[FixExample]:
         """Build the client's messages for the trade: one if possible, otherwise one per fund.
@@ -82,25 +84,29 @@ class _Script:
         deal, role = self._deal, self._deal.own.role
         funds = deal.figures(rounded_up=mistaken)
         block = deal.message(FIRST[role], reference, **more)
-        both = Saying("", (block, deal.message(FIGURES[role], reference, funds=funds, **more)))
+        both = SampleSubmission("", (block, deal.message(FIGURES[role], reference, funds=funds, **more)))
         if found := self._said(both):
             return [found]
-        each = [self._said(Saying("", both.messages[1:]))]
+        each = [self._said(SampleSubmission("", both.messages[1:]))]
         for number, fund in enumerate(funds, 1) if each == [None] else ():
             names = {name: f"{value}/{number}" for name, value in more.items()}
             one = {"block": None, "funds": [fund], **names}
             each.append(
-                self._said(Saying("", (deal.message(FIGURES[role], f"{reference}/{number}", **one),)))
+                self._said(
+                    SampleSubmission("", (deal.message(FIGURES[role], f"{reference}/{number}", **one),))
+                )
             )
         if mistaken and not any(each):
             block = deal.message(FIRST[role], reference, block=deal.block(dearer=True), **more)
-        return [found for found in (self._said(Saying("", (block,))), *each) if found is not None]
+        return [found for found in (self._said(SampleSubmission("", (block,))), *each) if found is not None]
 
-    def _said(self, saying: Saying) -> FixExample | None:
+    def _said(self, saying: SampleSubmission) -> FixExample | None:
         found = (self._sampler.example(native, saying) for native in self._client.reads)
         return next((example for example in found if example is not None), None)
 
-    def _misdated(self, decoded: Decoded) -> Decoded:
-        words = read_by(self._client.reads[decoded.message])
+    def _misdated(self, decoded: NativeMessage) -> NativeMessage:
+        words = find_tags_read(self._client.reads[decoded.message])
         dates = {tag: _NO_DATE for tag, use in words.items() if "terms/trade_date" in use.means}
-        return Decoded(decoded.message, {tag: dates.get(tag, value) for tag, value in decoded.fields.items()})
+        return NativeMessage(
+            decoded.message, {tag: dates.get(tag, value) for tag, value in decoded.fields.items()}
+        )

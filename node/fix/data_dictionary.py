@@ -10,19 +10,19 @@ from xml.etree import ElementTree
 from xml.etree.ElementTree import Element
 
 from node.fix.clients import FixClient
-from node.fix.engagement import Engagement, MessageRule, TagRule
+from node.fix.engagement import MessageRule, RulesOfEngagement, TagRule
 
 
-def data_dictionaries(speaking: FixClient, rules: Engagement) -> dict[str, bytes]:
+def build_data_dictionaries(speaking: FixClient, rules: RulesOfEngagement) -> dict[str, bytes]:
     """Build a client's dictionary files by name: one, or with FIXT.1.1 a session and an application one."""
     *transport, application = speaking.dictionary_files
     found = {f"{rules.client}-session.xml": path.read_bytes() for path in transport}
     return {**found, f"{rules.client}.xml": _made(application, rules)}
 
 
-def _made(path: Path, rules: Engagement) -> bytes:
+def _made(path: Path, rules: RulesOfEngagement) -> bytes:
     root = ElementTree.parse(path).getroot()  # noqa: S314  the operator's own file
-    book = _Book(root)
+    book = _DictionaryEditor(root)
     wanted = {message.type for message in (*rules.sent, *rules.received)}
     messages = root.find("messages")
     assert messages is not None, f"{path} is a dictionary"
@@ -39,7 +39,7 @@ def _made(path: Path, rules: Engagement) -> bytes:
     return text + b"\n"
 
 
-class _Book:
+class _DictionaryEditor:
     """An editor of a data dictionary's XML."""
 
     def __init__(self, root: Element) -> None:

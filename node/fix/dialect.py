@@ -8,23 +8,23 @@ from collections.abc import Iterator, Mapping, Sequence
 
 import tomli_w
 
-from adapters.mapping.rules import FieldRule, GroupRule, Level
+from adapters.mapping.rules import FieldRule, GroupRule, RuleLevel
 from canonical.problems import Rule
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 from node.clients.client import Client
-from node.fix.trial_reading import StillRefused
+from node.fix.trial_parser import TrialRejection
 
 ASK = "?"
 
 
-class DialectMapping(PrintedModel):
+class DialectMapping(OutputModel):
     """A drafted mapping file that extends a shipped one. name: the file name."""
 
     name: str
     text: str
 
 
-def dialect_of(client: Client, refused: Sequence[StillRefused]) -> Iterator[DialectMapping]:
+def draft_dialect(client: Client, refused: Sequence[TrialRejection]) -> Iterator[DialectMapping]:
     """Draft a mapping for each message type that was rejected for unknown codes."""
     for native, name in client.settings.reads.items():
         unknown = [one for one in refused if one.type == native and one.rule is Rule.UNKNOWN_CODE]
@@ -34,7 +34,7 @@ def dialect_of(client: Client, refused: Sequence[StillRefused]) -> Iterator[Dial
             yield DialectMapping(name=f"{name}.toml", text="\n".join([head, *filter(None, parts)]))
 
 
-def _changed(rules: Level, place: list[str], values: Sequence[str], table: str = "") -> str:
+def _changed(rules: RuleLevel, place: list[str], values: Sequence[str], table: str = "") -> str:
     """The rule at a place with these codes too, in TOML; empty where no rule there has codes."""
     tag, *rest = place
     for rule in () if rest else rules.field:

@@ -10,19 +10,19 @@ from collections.abc import Iterable, Iterator, Mapping
 from adapters.formats.fix.check import USER_DEFINED_FIRST
 from adapters.formats.fix.dictionary import DictionaryLevel, FixDictionary
 from canonical.message import Kind
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 from node.clients.client import Client
 from node.fix.clients import FixClient
-from node.fix.conversation import conversation
-from node.fix.deal import Deal, sayings
-from node.fix.examples import ExampleMaker
-from node.fix.requirements import needed_places
-from node.fix.session_facts import Fact, session_facts
-from node.fix.vocabulary import Use, Vocabulary, read_by, written_by
+from node.fix.conversation import simulate_conversation
+from node.fix.examples import FixExampleBuilder
+from node.fix.required_tags import find_required_tags
+from node.fix.sample_trade import SampleTrade, list_sample_submissions
+from node.fix.session_facts import SessionFact, list_session_facts
+from node.fix.tag_usage import TagUsage, Vocabulary, find_tags_read, find_tags_written
 from node.network.network_file import Network
 
 
-class TagRule(PrintedModel):
+class TagRule(OutputModel):
     """The specification of one tag in the rules of engagement.
 
     place: its path, "78/79". needed_in: the variants that require it, numbered from 1. standard: the FIX
@@ -37,7 +37,7 @@ class TagRule(PrintedModel):
     codes: dict[str, str]
 
 
-class MessageRule(PrintedModel):
+class MessageRule(OutputModel):
     """The specification of one message type. variants: its uses by the client. purpose: if outbound."""
 
     type: str
@@ -47,21 +47,21 @@ class MessageRule(PrintedModel):
     tags: tuple[TagRule, ...]
 
 
-class SpokenMessage(PrintedModel):
+class TranscriptMessage(OutputModel):
     """One message of the sample conversation. by: "client" or "node". raw: with "|" as separator."""
 
     by: str
     raw: str
 
 
-class PlayedScene(PrintedModel):
+class TranscriptScene(OutputModel):
     """One titled step of the sample conversation, as printed in the rules of engagement."""
 
     title: str
-    messages: tuple[SpokenMessage, ...]
+    messages: tuple[TranscriptMessage, ...]
 
 
-class Named(PrintedModel):
+class PartyIdentifiers(OutputModel):
     """An institution with all codes that may identify it in PartyID (448)."""
 
     name: str
@@ -71,41 +71,43 @@ class Named(PrintedModel):
     codes: tuple[str, ...]
 
 
-class Engagement(PrintedModel):
+class RulesOfEngagement(OutputModel):
     """A FIX client's rules of engagement. parties: its institution and its counterparties."""
 
     client: str
     institution: str
     provider: str
     version: str
-    session: tuple[Fact, ...]
-    parties: tuple[Named, ...]
+    session: tuple[SessionFact, ...]
+    parties: tuple[PartyIdentifiers, ...]
     sent: tuple[MessageRule, ...]
     received: tuple[MessageRule, ...]
-    conversation: tuple[PlayedScene, ...]
+    conversation: tuple[TranscriptScene, ...]
 
 
-def engagement(speaking: FixClient, client: Client, network: Network, provider: str) -> Engagement:
+def build_engagement(
+    speaking: FixClient, client: Client, network: Network, provider: str
+) -> RulesOfEngagement:
     """Build the rules of engagement for one client. provider: the service provider's name."""
-    deal = Deal(network, client.institution, datetime.date.today())  # noqa: DTZ011 any recent day does
+    deal = SampleTrade(network, client.institution, datetime.date.today())  # noqa: DTZ011 any recent day does
     header = speaking.header(1, "20261120-06:30:00.000", by_client=True)
-    sampler = ExampleMaker(client, speaking.codec, deal, header)
+    sampler = FixExampleBuilder(client, speaking.codec, deal, header)
     found = _Rules(client, speaking.codec.dictionary, sampler, deal)
-    scenes = conversation(speaking, client, network, deal, sampler)
-    return Engagement(
+    scenes = simulate_conversation(speaking, client, network, deal, sampler)
+    return RulesOfEngagement(
         client=client.name,
         institution=client.institution.name,
         provider=provider,
         version=speaking.codec.begin_string,
-        session=tuple(session_facts(speaking)),
+        session=tuple(list_session_facts(speaking)),
         parties=tuple(_parties(network, client.institution.lei)),
         sent=tuple(found.sent()),
         received=tuple(found.received()),
         conversation=tuple(
-            PlayedScene(
+            TranscriptScene(
                 title=scene.title,
                 messages=tuple(
-                    SpokenMessage(by="client" if one.by_client else "node", raw=speaking.shown(one.raw))
+                    TranscriptMessage(by="client" if one.by_client else "node", raw=speaking.shown(one.raw))
                     for one in scene.spoken
                 ),
             )
@@ -114,18 +116,20 @@ def engagement(speaking: FixClient, client: Client, network: Network, provider: 
     )
 
 
-def _parties(network: Network, own: str) -> Iterator[Named]:
+def _parties(network: Network, own: str) -> Iterator[PartyIdentifiers]:
     pairs = [(r.broker, r.investor) for r in network.relationships if own in (r.broker, r.investor)]
     for lei in dict.fromkeys([own, *(lei for pair in pairs for lei in pair)]):
         one = network.by_lei[lei]
         codes = tuple(f"{code.code} ({code.issuer})" for code in one.codes)
-        yield Named(name=one.name, role=one.role.value, lei=lei, bic=one.bic or "", codes=codes)
+        yield PartyIdentifiers(name=one.name, role=one.role.value, lei=lei, bic=one.bic or "", codes=codes)
 
 
 class _Rules:
     """Works out the rules of each message."""
 
-    def __init__(self, client: Client, dictionary: FixDictionary, sampler: ExampleMaker, deal: Deal) -> None:
+    def __init__(
+        self, client: Client, dictionary: FixDictionary, sampler: FixExampleBuilder, deal: SampleTrade
+    ) -> None:
         self._client = client
         self._dictionary = dictionary
         self._sampler = sampler
@@ -134,12 +138,12 @@ class _Rules:
     def sent(self) -> Iterator[MessageRule]:
         """Yield the specifications of the messages that the client may send."""
         for native, mapping in self._client.reads.items():
-            made = (self._sampler.example(native, saying) for saying in sayings(self._deal))
+            made = (self._sampler.example(native, saying) for saying in list_sample_submissions(self._deal))
             examples = [example for example in made if example is not None]
-            needed = [needed_places(self._sampler, example) for example in examples]
-            vocabulary = read_by(mapping)
+            needed = [find_required_tags(self._sampler, example) for example in examples]
+            vocabulary = find_tags_read(mapping)
             for place in frozenset().union(*needed):
-                vocabulary.setdefault(place, Use())
+                vocabulary.setdefault(place, TagUsage())
             yield MessageRule(
                 type=native,
                 name=self._dictionary.message_names.get(native, ""),
@@ -157,7 +161,7 @@ class _Rules:
                 name=self._dictionary.message_names.get(mapping.message, ""),
                 purpose="; ".join(purposes),
                 variants=(),
-                tags=tuple(self._tags(mapping.message, written_by(mapping), ())),
+                tags=tuple(self._tags(mapping.message, find_tags_written(mapping), ())),
             )
 
     def _purposes(self) -> dict[str, list[str]]:

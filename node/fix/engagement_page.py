@@ -4,12 +4,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from operator import attrgetter
 
-from node.fix.engagement import Engagement, MessageRule, TagRule
+from node.fix.engagement import MessageRule, RulesOfEngagement, TagRule
 
 _CODES_SHOWN_MAX = 20
 
 
-def page_of(rules: Engagement, dictionaries: Sequence[str]) -> str:
+def render_engagement(rules: RulesOfEngagement, dictionaries: Sequence[str]) -> str:
     """Render rules of engagement as Markdown. dictionaries: the data dictionary files to mention."""
     parts = [*_head(rules, dictionaries), *_session(rules), *_parties(rules), *_overview(rules)]
     parts.append("## What you send\n")
@@ -30,7 +30,7 @@ a group.
 """
 
 
-def _head(rules: Engagement, dictionaries: Sequence[str]) -> Iterator[str]:
+def _head(rules: RulesOfEngagement, dictionaries: Sequence[str]) -> Iterator[str]:
     yield f"# FIX rules of engagement: {rules.institution} and {rules.provider}\n"
     yield f"These are the settings of client `{rules.client}`, and what its mappings read and write.\n"
     if dictionaries:
@@ -38,18 +38,18 @@ def _head(rules: Engagement, dictionaries: Sequence[str]) -> Iterator[str]:
         yield f"For a QuickFIX engine, {names} has the same as a data dictionary.\n"
 
 
-def _session(rules: Engagement) -> Iterator[str]:
+def _session(rules: RulesOfEngagement) -> Iterator[str]:
     yield "## The session\n"
     yield _table(("", ""), ((fact.what, fact.text) for fact in rules.session))
 
 
-def _parties(rules: Engagement) -> Iterator[str]:
+def _parties(rules: RulesOfEngagement) -> Iterator[str]:
     yield "## Who is who\n"
     rows = ((one.name, one.role, one.lei, one.bic, ", ".join(one.codes)) for one in rules.parties)
     yield _table(("", "role", "LEI", "BIC", "codes"), rows)
 
 
-def _overview(rules: Engagement) -> Iterator[str]:
+def _overview(rules: RulesOfEngagement) -> Iterator[str]:
     yield "## Messages\n"
     rows = [("you send", f"{m.type} {m.name}", "; ".join(m.variants)) for m in rules.sent]
     rows += [("you receive", f"{m.type} {m.name}", m.purpose) for m in rules.received]
@@ -70,7 +70,7 @@ def _received(message: MessageRule) -> Iterator[str]:
     yield _table(("tag", "name", "type", "always", "codes"), rows)
 
 
-def _conversation(rules: Engagement) -> Iterator[str]:
+def _conversation(rules: RulesOfEngagement) -> Iterator[str]:
     yield "## One conversation\n"
     yield "`|` stands for the separator, hexadecimal 01. The figures are made up.\n"
     for number, scene in enumerate(rules.conversation, 1):

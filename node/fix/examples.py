@@ -10,18 +10,18 @@ from dataclasses import dataclass
 from itertools import product
 from typing import Any
 
-from adapters.format import Decoded
+from adapters.format import NativeMessage
 from adapters.formats.fix.check import USER_DEFINED_FIRST
 from adapters.formats.fix.dictionary import DictionaryLevel, FieldOrGroup
 from adapters.formats.fix.format import FixFormat
-from adapters.mapping.paths import ABSENT, PRESENT, Path, Tree, find, first, parse_path, put
-from adapters.mapping.rules import HERE, PARENT, FieldRule, Level, MappingFile
+from adapters.mapping.paths import ABSENT, PRESENT, Path, Tree, find, get_first, parse_path, put
+from adapters.mapping.rules import HERE, PARENT, FieldRule, MappingFile, RuleLevel
 from adapters.mapping.write import native_text
 from canonical.message import Kind, Message
 from canonical.problems import Problem, Rule
 from node.clients.client import Client
-from node.fix.deal import Deal, Saying
-from node.fix.vocabulary import read_by, written_by
+from node.fix.sample_trade import SampleSubmission, SampleTrade
+from node.fix.tag_usage import find_tags_read, find_tags_written
 
 SOURCE = "0" * 64  # what stands for the digest of an example's bytes
 _REPAIRS_MAX = 12
@@ -42,19 +42,21 @@ class FixExample:
 
     says: str
     kinds: tuple[Kind, ...]
-    decoded: Decoded
+    decoded: NativeMessage
 
 
-class ExampleMaker:
+class FixExampleBuilder:
     """A builder of example FIX messages for one client. header: its session fields, by tag."""
 
-    def __init__(self, client: Client, codec: FixFormat, deal: Deal, header: Mapping[str, str]) -> None:
+    def __init__(
+        self, client: Client, codec: FixFormat, deal: SampleTrade, header: Mapping[str, str]
+    ) -> None:
         self._client = client
         self._codec = codec
         self._other = deal.other.lei
         self._header = dict(header)
 
-    def example(self, native: str, saying: Saying) -> FixExample | None:
+    def example(self, native: str, saying: SampleSubmission) -> FixExample | None:
         """Build a message of type `native` for a submission; None if the mapping cannot express it."""
         mapping, document = self._client.reads[native], Tree()
         for message in saying.messages:
@@ -63,22 +65,26 @@ class ExampleMaker:
         for chosen in _variants(mapping, kinds):
             _fill(mapping, document, chosen)
             fields = _with_groups(chosen, self._codec.dictionary.message(native))
-            found = self._completed(mapping, Decoded(native, {**self._header, **fields}), document)
-            if found is not None and gist(self.read(found)[0]) == gist(saying.messages):
+            found = self._completed(mapping, NativeMessage(native, {**self._header, **fields}), document)
+            if found is not None and summarize_intent(self.read(found)[0]) == summarize_intent(
+                saying.messages
+            ):
                 return FixExample(saying.label, kinds, found)
         return None
 
-    def read(self, decoded: Decoded) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
+    def read(self, decoded: NativeMessage) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
         """Encode and parse a message as the node would; return its canonical messages and problems."""
         (back,) = self._codec.decode(self._codec.encode((decoded,)))
         name = self._client.settings.reads[decoded.message]
         mapping = self._client.mapping(name)
-        is_looked_up = mapping.looks_up or mapping.looks_up_own or self._client.names_own(name, back)
+        is_looked_up = mapping.looks_up or mapping.looks_up_own or self._client.cites_own_message(name, back)
         given = self._client.given(self._other if is_looked_up else None, SOURCE)
         said = self._client.read(name, (back,), given)
         return said.messages, said.problems
 
-    def _completed(self, mapping: MappingFile, decoded: Decoded, document: Tree) -> Decoded | None:
+    def _completed(
+        self, mapping: MappingFile, decoded: NativeMessage, document: Tree
+    ) -> NativeMessage | None:
         """The message with all that the node and the standard ask for; None where the node refuses it."""
         for _ in range(_REPAIRS_MAX):
             _, problems = self.read(decoded)
@@ -88,12 +94,14 @@ class ExampleMaker:
                 return None if problems else decoded
         return None
 
-    def objections(self, decoded: Decoded) -> tuple[Problem, ...]:
+    def objections(self, decoded: NativeMessage) -> tuple[Problem, ...]:
         """Return a message's violations of the FIX standard."""
         (back,) = self._codec.decode(self._codec.encode((decoded,)))
         return back.objections
 
-    def _repaired(self, mapping: MappingFile, decoded: Decoded, problem: Problem, document: Tree) -> bool:
+    def _repaired(
+        self, mapping: MappingFile, decoded: NativeMessage, problem: Problem, document: Tree
+    ) -> bool:
         """Put what is missing where the problem says; whether there was something to put."""
         steps = _STEP.findall(problem.field)
         if problem.rule is not Rule.REQUIRED or not steps:
@@ -111,11 +119,15 @@ class ExampleMaker:
             return False
         place = "/".join(tag for tag, _ in steps)
         written = (rule for rule in mapping.field if rule.writes and rule.at[0] == place)
-        values = (first(document, path) for rule in written for path in rule.to_paths)
+        values = (get_first(document, path) for rule in written for path in rule.to_paths)
         if text := next((value for value in values if isinstance(value, str)), ""):
             tree[tag] = text
             return True
-        known = [words[place].codes for words in (read_by(mapping), written_by(mapping)) if place in words]
+        known = [
+            words[place].codes
+            for words in (find_tags_read(mapping), find_tags_written(mapping))
+            if place in words
+        ]
         usual = [code for codes in (_EVERYDAY.get(place, ()), *known) for code in codes]
         tree[tag] = _sample(member, usual)
         return True
@@ -154,7 +166,7 @@ def _rank(place: str) -> Callable[[str], int]:
     return lambda code: usual.index(code) if code in usual else len(usual)
 
 
-def _fill(rules: Level, document: Tree, native: Tree) -> None:
+def _fill(rules: RuleLevel, document: Tree, native: Tree) -> None:
     """Write what the rules would read. Rules with conditions come last, and none is made to fail."""
     for group in rules.group:
         if group.reads:
@@ -165,11 +177,11 @@ def _fill(rules: Level, document: Tree, native: Tree) -> None:
                 _add(native, group.at_path, entries)
     reading = [rule for rule in rules.field if rule.reads and rule.to[0] != HERE]
     for rule in sorted(reading, key=lambda rule: bool(rule.when)):
-        value = first(document, rule.to_paths[0])
+        value = get_first(document, rule.to_paths[0])
         text = native_text(rule, value) if value is not None else None
         if text is None or rule.at[0].startswith(("@", PARENT)) or not _fulfilled(rule, native):
             continue
-        if first(native, rule.at_paths[0]) is None:
+        if get_first(native, rule.at_paths[0]) is None:
             _put(native, rule.at_paths[0], text)
         if rule.currency and isinstance(value, dict) and "currency" in value:
             _put(native, parse_path(rule.currency), str(value["currency"]))
@@ -212,7 +224,7 @@ def _add(native: Tree, path: Path, entries: list[Tree]) -> None:
         entry.update(more)
 
 
-def _entry(group: Level, element: Tree) -> Tree:
+def _entry(group: RuleLevel, element: Tree) -> Tree:
     native: Tree = {}
     _fill(group, element, native)
     return native
@@ -229,7 +241,7 @@ def _fulfilled(rule: FieldRule, native: Tree) -> bool:
     return True
 
 
-def gist(messages: Sequence[Message]) -> list[tuple[Any, ...]]:
+def summarize_intent(messages: Sequence[Message]) -> list[tuple[Any, ...]]:
     """Reduce messages to kind, references, decision and fund count. A cancellation replaces nothing."""
     return [
         (

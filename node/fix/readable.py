@@ -5,17 +5,17 @@ Every field is shown in the order sent, including those that the dialect does no
 
 from collections.abc import Iterator, Sequence
 
-from adapters.formats.fix.check import FixFindings, printable
+from adapters.formats.fix.check import FixFindings, escape_unprintable
+from adapters.formats.fix.custom_group_starts import Pair
 from adapters.formats.fix.dictionary import FRAMING, DictionaryLevel
 from adapters.formats.fix.format import FixFormat
-from adapters.formats.fix.own_starts import Pair
-from adapters.formats.fix.scan import pairs_of
-from node.base.printed import PrintedModel
+from adapters.formats.fix.scan import split_pairs
+from node.base.output_model import OutputModel
 
 _DEEPER = 6  # characters that the entries of a group stand further in
 
 
-class ReadableField(PrintedModel):
+class ReadableField(OutputModel):
     """A FIX field for display. meaning: its code in words. entries: a group's entries, else None."""
 
     tag: str
@@ -25,7 +25,7 @@ class ReadableField(PrintedModel):
     entries: tuple[tuple["ReadableField", ...], ...] | None = None
 
 
-class ReadableMessage(PrintedModel):
+class ReadableMessage(OutputModel):
     """A FIX message for display. type: tag 35. name: the type's name; empty if unknown."""
 
     type: str
@@ -33,24 +33,24 @@ class ReadableMessage(PrintedModel):
     fields: tuple[ReadableField, ...]
 
 
-def readable(raw: bytes, codec: FixFormat) -> ReadableMessage:
+def annotate_message(raw: bytes, codec: FixFormat) -> ReadableMessage:
     """Parse `raw` leniently into a message with field names and code meanings."""
-    pairs, _ = pairs_of(raw, codec.dictionary, codec.charset, FixFindings()) if raw else ([], True)
+    pairs, _ = split_pairs(raw, codec.dictionary, codec.charset, FixFindings()) if raw else ([], True)
     kind = next((value for tag, _, value in pairs if tag == "35"), "")
     content = [pair for pair in pairs if pair[0] not in FRAMING]
     fields, _ = _LevelReader(content, codec.dictionary.names).level(0, codec.dictionary.message(kind), ())
     name = codec.dictionary.message_names.get(kind, "")
-    return ReadableMessage(type=printable(kind), name=name, fields=tuple(fields))
+    return ReadableMessage(type=escape_unprintable(kind), name=name, fields=tuple(fields))
 
 
-def lines(fields: Sequence[ReadableField], indent: int = 0) -> Iterator[str]:
+def render_fields(fields: Sequence[ReadableField], indent: int = 0) -> Iterator[str]:
     """Yield one line for each field, with group entries indented below their count."""
     for field in fields:
         meaning = f" ({field.meaning})" if field.meaning else ""
         yield f"{' ' * indent}{field.tag:>5} {field.name:<24} {field.value}{meaning}".rstrip()
         for number, entry in enumerate(field.entries or (), 1):
             yield f"{' ' * (indent + _DEEPER)}{number}."
-            yield from lines(entry, indent + _DEEPER)
+            yield from render_fields(entry, indent + _DEEPER)
 
 
 class _LevelReader:
@@ -78,9 +78,9 @@ class _LevelReader:
             meaning = member.codes.get(value) if member is not None else None
             fields.append(
                 ReadableField(
-                    tag=printable(tag),
+                    tag=escape_unprintable(tag),
                     name=self._names.get(tag, ""),
-                    value=printable(value),
+                    value=escape_unprintable(value),
                     meaning=meaning.lower().replace("_", " ") if meaning else None,
                     entries=None if entries is None else tuple(entries),
                 )

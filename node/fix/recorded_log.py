@@ -15,8 +15,8 @@ from itertools import pairwise
 from pathlib import Path
 
 from adapters.errors import YakujoError
+from adapters.file_errors import describe_read_error
 from adapters.fix_checksum import checksum
-from adapters.unreadable import unreadable
 
 BYTES_MAX = 1 << 30  # of a file, also when it is unpacked
 _SOH = b"\x01"
@@ -34,7 +34,7 @@ class LogFileError(YakujoError):
 
 
 @dataclass(frozen=True, slots=True)
-class Recorded:
+class RecordedMessage:
     """A FIX message extracted from a log. line: its line in the file, from 1.
 
     mended: its length or checksum was wrong, as happens when a log masks passwords.
@@ -46,20 +46,20 @@ class Recorded:
 
 
 @dataclass(frozen=True, slots=True)
-class Recording:
+class RecordedLog:
     """All FIX messages extracted from a log. cut: the lines of truncated messages."""
 
-    messages: tuple[Recorded, ...]
+    messages: tuple[RecordedMessage, ...]
     cut: tuple[int, ...]
 
 
-def recording_in(path: Path) -> Recording:
+def read_fix_log(path: Path) -> RecordedLog:
     """Read the FIX messages in a log file. Raises LogFileError if there are none."""
     try:
         data = path.read_bytes() if path.stat().st_size <= BYTES_MAX else b""
     except OSError as error:
-        raise LogFileError(unreadable(path, error)) from error
-    found = recording(_plain(data, path))
+        raise LogFileError(describe_read_error(path, error)) from error
+    found = parse_fix_log(_plain(data, path))
     if not found.messages:
         text = (
             "it has none from BeginString (8=FIX) to CheckSum (10)" if data else "it is empty, or over 1 GB"
@@ -68,7 +68,7 @@ def recording_in(path: Path) -> Recording:
     return found
 
 
-def recording(data: bytes) -> Recording:
+def parse_fix_log(data: bytes) -> RecordedLog:
     """Extract the FIX messages from a log's bytes."""
     ends = [found.end() for found in re.finditer(rb"\r\n|\r|\n", data)]
     starts = [found.start() for found in _BEGIN.finditer(data)]
@@ -79,8 +79,8 @@ def recording(data: bytes) -> Recording:
         if whole is None:
             cut.append(line)
         else:
-            messages.append(Recorded(line, *whole))
-    return Recording(tuple(messages), tuple(cut))
+            messages.append(RecordedMessage(line, *whole))
+    return RecordedLog(tuple(messages), tuple(cut))
 
 
 def _plain(data: bytes, path: Path) -> bytes:
@@ -111,10 +111,10 @@ def _message(text: bytes) -> tuple[bytes, bool] | None:
     first: bytes | None = None
     for broken in (None, _WRAPPED, _BROKEN):
         found = _read(broken.sub(b"", text) if broken else text)
-        if found is not None and is_sound(found):
+        if found is not None and has_valid_framing(found):
             return found, False
         first = first or found
-    return (framed(first), True) if first else None
+    return (reframe(first), True) if first else None
 
 
 def _read(text: bytes) -> bytes | None:
@@ -139,7 +139,7 @@ def _joined(text: bytes, sign: bytes) -> bytes:
     return _SOH.join(fields) + _SOH
 
 
-def is_sound(raw: bytes) -> bool:
+def has_valid_framing(raw: bytes) -> bool:
     """Return whether a message's BodyLength and CheckSum are right; the length may have leading zeros."""
     before, _, said = raw.rpartition(b"10=")
     length, body = before.split(_SOH, 2)[1:] if before.count(_SOH) > 1 else (b"", b"")
@@ -147,7 +147,7 @@ def is_sound(raw: bytes) -> bool:
     return length.removeprefix(b"9=").isdigit() and int(length[2:]) == len(body) and said == total
 
 
-def framed(raw: bytes) -> bytes:
+def reframe(raw: bytes) -> bytes:
     """Return the message with its BodyLength and CheckSum recomputed."""
     head, _, rest = raw.partition(_SOH)
     body = rest.partition(_SOH)[2]

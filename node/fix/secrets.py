@@ -12,7 +12,7 @@ _ENCRYPTED = re.compile(rb"(?<![^\x01])(?:(?:1401|1403)=(\d{1,9})\x01)?(?:1402|1
 _LOGON_DATA = re.compile(rb"(?<![^\x01])(?:95=(\d{1,9})\x01)?96=")
 
 
-def without_passwords(raw: bytes) -> bytes:
+def mask_passwords(raw: bytes) -> bytes:
     """Replace each password with HIDDEN: the values of 554, 925, 1402, 1404, and of 96 in a logon."""
     patterns = (_PASSWORD, _ENCRYPTED, *((_LOGON_DATA,) if _LOGON.search(raw) else ()))
     for pattern in patterns:

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from adapters.links.fix.settings import FixLinkSettings
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 from node.fix.clients import FixClient
 
 _APPLICATION = {"FIXT.1.1": "FIX 5.0SP2 (DefaultApplVerID 1137=9)"}
@@ -19,46 +19,50 @@ _TOLD = frozenset(
 )
 
 
-class Fact(PrintedModel):
+class SessionFact(OutputModel):
     """One row of the session table in the rules of engagement: a label and its text."""
 
     what: str
     text: str
 
 
-def session_facts(speaking: FixClient) -> Iterator[Fact]:
+def list_session_facts(speaking: FixClient) -> Iterator[SessionFact]:
     """Yield the session settings that both engines must agree on, in setup order."""
     session = speaking.session
     if session is None:
-        yield Fact(what="Transport", text="each message is a file of its own")
-        yield Fact(what="Version", text=speaking.codec.begin_string)
+        yield SessionFact(what="Transport", text="each message is a file of its own")
+        yield SessionFact(what="Version", text=speaking.codec.begin_string)
         return
     more = f" with {_APPLICATION[session.begin_string]}" if session.begin_string in _APPLICATION else ""
-    yield Fact(what="Version", text=session.begin_string + more)
-    yield Fact(what="You send", text=f"49={session.target_comp_id}, 56={session.sender_comp_id}")
-    yield Fact(what="You receive", text=f"49={session.sender_comp_id}, 56={session.target_comp_id}")
+    yield SessionFact(what="Version", text=session.begin_string + more)
+    yield SessionFact(what="You send", text=f"49={session.target_comp_id}, 56={session.sender_comp_id}")
+    yield SessionFact(what="You receive", text=f"49={session.sender_comp_id}, 56={session.target_comp_id}")
     where = f"{session.host}:{session.port}"
     connects = f"you connect to {where}" if speaking.connects else f"we connect to {where}"
-    yield Fact(what="Connection", text=connects)
-    yield Fact(what="Heartbeat (108)", text=_heartbeat(session, by_client=speaking.connects))
-    yield Fact(what="Hours", text=_hours(session))
-    yield Fact(what="Sequence numbers", text=_numbers(session))
-    yield Fact(what="Clock", text=f"52 may differ from our clock by {session.latency_seconds_max} seconds")
+    yield SessionFact(what="Connection", text=connects)
+    yield SessionFact(what="Heartbeat (108)", text=_heartbeat(session, by_client=speaking.connects))
+    yield SessionFact(what="Hours", text=_hours(session))
+    yield SessionFact(what="Sequence numbers", text=_numbers(session))
+    yield SessionFact(
+        what="Clock", text=f"52 may differ from our clock by {session.latency_seconds_max} seconds"
+    )
     yield from _access(session)
     yield from _others(session)
 
 
-def _access(session: FixLinkSettings) -> Iterator[Fact]:
+def _access(session: FixLinkSettings) -> Iterator[SessionFact]:
     """Yield the encryption and authentication settings."""
     if session.tls is None:
-        yield Fact(what="Encryption", text="none by us: use a leased line or a VPN")
+        yield SessionFact(what="Encryption", text="none by us: use a leased line or a VPN")
     else:
         known = [f"SHA-256 {one}" for one in session.tls.client_sha256]
         known += [f"the name {session.tls.client_name}"] if session.tls.client_name else []
-        yield Fact(what="Encryption", text=f"TLS 1.2 or later; your certificate has {' or '.join(known)}")
+        yield SessionFact(
+            what="Encryption", text=f"TLS 1.2 or later; your certificate has {' or '.join(known)}"
+        )
     if session.password_file is not None:
         name = f"553={session.username}, " if session.username else ""
-        yield Fact(what="Logon", text=f"{name}554 with the password that is agreed separately")
+        yield SessionFact(what="Logon", text=f"{name}554 with the password that is agreed separately")
 
 
 def _heartbeat(session: FixLinkSettings, *, by_client: bool) -> str:
@@ -81,13 +85,13 @@ def _numbers(session: FixLinkSettings) -> str:
     return f"restart at 1 {' and '.join(restarts)}" if restarts else "go on for ever; 141=Y restarts them"
 
 
-def _others(session: FixLinkSettings) -> Iterator[Fact]:
+def _others(session: FixLinkSettings) -> Iterator[SessionFact]:
     """Yield the remaining non-empty settings under their own names."""
     for name in type(session).model_fields:
         value = getattr(session, name)
         if name in _TOLD or value in (None, (), "", False):
             continue
-        yield Fact(what=name.replace("_", " ").capitalize(), text=_shown(value))
+        yield SessionFact(what=name.replace("_", " ").capitalize(), text=_shown(value))
 
 
 def _shown(value: Any) -> str:

@@ -12,27 +12,27 @@ from enum import StrEnum
 from itertools import islice
 from typing import NamedTuple
 
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 from node.fix.clients import FixClient
-from node.fix.readable import ReadableMessage, readable
-from node.fix.secrets import without_passwords
-from node.inspection.trace_parts import readable as one_line
-from node.inspection.view import View
-from node.register.ledger_time import moment
+from node.fix.readable import ReadableMessage, annotate_message
+from node.fix.secrets import mask_passwords
+from node.inspection.store_reader import StoreReader
+from node.inspection.trace_models import to_printable
+from node.register.ledger_time import from_microseconds
 from node.store import delivery_table, raw_table
 
 _SOH = b"\x01"
 _AGAIN_MAX = 24 * 3_600_000_000  # microseconds: what was queued earlier is seldom delivered again
 
 
-class Direction(StrEnum):
+class MessageDirection(StrEnum):
     """The direction of a FIX message, seen from the node."""
 
     IN = "in"
     OUT = "out"
 
 
-class LoggedMessage(PrintedModel):
+class LoggedMessage(OutputModel):
     """One inbound or outbound message in the output of `fix log`.
 
     time: when it was stored, or last taken by the session. waits: it has been queued since then. queued: when
@@ -42,7 +42,7 @@ class LoggedMessage(PrintedModel):
 
     time: datetime
     queued: datetime | None = None
-    direction: Direction
+    direction: MessageDirection
     waits: bool
     id: str
     number: int | None
@@ -51,7 +51,7 @@ class LoggedMessage(PrintedModel):
 
 
 @dataclass(frozen=True)
-class Wanted:
+class FixLogQuery:
     """The filters of `fix log`.
 
     types: values of tag 35, or their names. reference: the whole value of any field.
@@ -61,13 +61,13 @@ class Wanted:
     until: datetime | None = None
     types: tuple[str, ...] = ()
     reference: str = ""
-    direction: Direction | None = None
+    direction: MessageDirection | None = None
     last: int = 50
 
 
-def session_log(view: View, client: FixClient, wanted: Wanted) -> list[LoggedMessage]:
+def query_session_log(view: StoreReader, client: FixClient, wanted: FixLogQuery) -> list[LoggedMessage]:
     """Return a client's latest messages that match the query, oldest first."""
-    directions = [wanted.direction] if wanted.direction else list(Direction)
+    directions = [wanted.direction] if wanted.direction else list(MessageDirection)
     rows = heapq.merge(*(_rows(view, client, each, wanted) for each in directions), reverse=True)
     numbers = client.numbers_sent(view.settings.data_folder)
     logged = (_logged(client, row, numbers.get(row.id)) for row in rows if _may_be(row, wanted))
@@ -78,16 +78,18 @@ def session_log(view: View, client: FixClient, wanted: Wanted) -> list[LoggedMes
 class _StoredMessage(NamedTuple):
     time: int
     queued: int
-    direction: Direction
+    direction: MessageDirection
     waits: bool
     id: str
     raw: bytes
 
 
-def _rows(view: View, client: FixClient, direction: Direction, wanted: Wanted) -> Iterator[_StoredMessage]:
+def _rows(
+    view: StoreReader, client: FixClient, direction: MessageDirection, wanted: FixLogQuery
+) -> Iterator[_StoredMessage]:
     """The latest first. Read one by one: a message may be a megabyte long."""
     since = _microseconds(wanted.since) if wanted.since else 0
-    newest_first = raw_table.newest_first if direction is Direction.IN else delivery_table.newest_first
+    newest_first = raw_table.newest_first if direction is MessageDirection.IN else delivery_table.newest_first
     for time, queued, waits, name, raw in newest_first(view.connection, client.settings.name):
         if time >= since:
             yield _StoredMessage(time, queued, direction, bool(waits), name, raw)
@@ -95,7 +97,7 @@ def _rows(view: View, client: FixClient, direction: Direction, wanted: Wanted) -
             return
 
 
-def _may_be(row: _StoredMessage, wanted: Wanted) -> bool:
+def _may_be(row: _StoredMessage, wanted: FixLogQuery) -> bool:
     """Apply the filters that need no decoding of the message."""
     if wanted.until and row.time > _microseconds(wanted.until):
         return False
@@ -108,18 +110,18 @@ def _is_of(message: ReadableMessage, types: tuple[str, ...]) -> bool:
 
 def _logged(client: FixClient, row: _StoredMessage, number: int | None) -> LoggedMessage:
     """number: of a message that was sent; one that came says its own."""
-    raw = without_passwords(row.raw)
-    message = readable(raw, client.codec)
+    raw = mask_passwords(row.raw)
+    message = annotate_message(raw, client.codec)
     said = next((field.value for field in message.fields if field.tag == "34"), "")
     return LoggedMessage(
-        time=moment(row.time),
-        queued=moment(row.queued) if row.direction is Direction.OUT else None,
+        time=from_microseconds(row.time),
+        queued=from_microseconds(row.queued) if row.direction is MessageDirection.OUT else None,
         direction=row.direction,
         waits=row.waits,
         id=row.id,
         number=int(said) if number is None and said.isdecimal() else number,
         message=message,
-        raw=one_line(raw),
+        raw=to_printable(raw),
     )
 
 

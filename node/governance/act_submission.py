@@ -14,26 +14,33 @@ from typing import TypeVar
 from zoneinfo import ZoneInfo
 
 from adapters.errors import YakujoError
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 from node.governance.documents import document_entries
-from node.inspection.view import View, reading
+from node.inspection.store_reader import StoreReader, open_reader
 from node.keys.identity import verify_statement
 from node.ledger.entry import ActEntry, Entry
-from node.network.act import Act, AdmitInstitution, AdmitMember, Statement, encode_act, proposal_id
-from node.network.act_words import SHORT_DIGITS, briefly, in_words
+from node.network.act import (
+    AdmitInstitution,
+    AdmitMember,
+    GovernanceAct,
+    InstitutionStatement,
+    encode_act,
+    proposal_id,
+)
+from node.network.act_descriptions import SHORT_DIGITS, describe_act, shorten_description
 from node.network.network_file import Member
 from node.publishing.outbox import is_queued, queue_public
-from node.register.register import ActRefusedError, Register
-from node.register.stored import stored_register
+from node.register.replay import load_network_state
+from node.register.state import ActRejectedError, NetworkState
 from node.replica.replica import head
-from node.rules.needed_version import version_missing
-from node.sealing.document import Document
-from node.setup.data_folder import alone, is_running
+from node.rules.needed_version import find_version_problem
+from node.sealing.document import PrivateDocument
+from node.setup.data_folder import is_running, lock_data_folder
 from node.setup.settings import NodeSettings, SettingsError
 from node.store.connections import connect
-from node.store.seal import seal_of
-from node.store.store import STORE_FILE, StoreError, close_store, each, open_store
-from node.store.turn import Turn
+from node.store.seal import seal_path
+from node.store.store import STORE_FILE, StoreError, close_store, fetch_all, open_store
+from node.store.write_lock import WriteLock
 
 ATTEMPTS = 3
 BUSY_SECONDS = 10.0
@@ -42,19 +49,19 @@ LOOK_SECONDS = 0.1
 Found = TypeVar("Found")
 
 
-class SubmissionError(YakujoError):
+class ActSubmissionError(YakujoError):
     """Raised when a governance act or entry was not submitted; the message says why."""
 
 
-class NoMemberError(SubmissionError):
+class NoMemberError(ActSubmissionError):
     """Raised when this node's service provider is not a member, and so cannot submit."""
 
 
-class ActPointlessError(SubmissionError):
+class IneffectiveActError(ActSubmissionError):
     """Raised when a governance act would have no effect, as far as this node knows."""
 
 
-class Submitted(PrintedModel):
+class ActOutcome(OutputModel):
     """The outcome of a submitted governance act.
 
     position: on the ledger; None while in the outbox. in_effect: it applies from there on. proposal, voted,
@@ -70,31 +77,34 @@ class Submitted(PrintedModel):
     fault: str | None = None
 
 
-class SubmittedList(Submitted):
+class ActListOutcome(ActOutcome):
     """The outcome of a list submitted as several acts. Position and votes are those of the last part.
 
     in_effect: all parts apply. fault: the first of any part. parts: the outcome of each.
     """
 
-    parts: tuple[Submitted, ...]
+    parts: tuple[ActOutcome, ...]
 
 
 def submit_act(
-    settings: NodeSettings, act: Act, wait_seconds: float, document: Document | None = None
-) -> Submitted:
+    settings: NodeSettings, act: GovernanceAct, wait_seconds: float, document: PrivateDocument | None = None
+) -> ActOutcome:
     """Submit a governance act, after the document that it names, and wait for it if the node runs.
 
-    Raises SubmissionError, DocumentSubmissionError, StoreError.
+    Raises ActSubmissionError, DocumentSubmissionError, StoreError.
     """
     [found] = submit_acts(settings, [act], wait_seconds, document)
     return found
 
 
 def submit_acts(
-    settings: NodeSettings, acts: Sequence[Act], wait_seconds: float, document: Document | None = None
-) -> list[Submitted]:
+    settings: NodeSettings,
+    acts: Sequence[GovernanceAct],
+    wait_seconds: float,
+    document: PrivateDocument | None = None,
+) -> list[ActOutcome]:
     """Submit governance acts in order and return their outcomes. If one would fail, submit none."""
-    with reading(settings) as view:
+    with open_reader(settings) as view:
         _check(view, acts)
         before = [entry for act in acts for entry in document_entries(view, act, document)]
         (after,) = view.connection.execute("SELECT COALESCE(MAX(position), -1) FROM act").fetchone()
@@ -102,66 +112,72 @@ def submit_acts(
         new = [entry for entry in entries if not is_queued(view.connection, entry)]
     if new:
         _queue(settings, [*before, *new])
-    found: list[Submitted] = []
+    found: list[ActOutcome] = []
 
     def landed() -> bool | None:
-        with reading(settings) as view:
-            register = cache(partial(stored_register, view.connection, view.network))
+        with open_reader(settings) as view:
+            register = cache(partial(load_network_state, view.connection, view.network))
             while len(found) < len(acts) and (one := _landed(view, register, acts[len(found)], after)):
                 found.append(one)
         return len(found) == len(acts) or None
 
     _awaited(settings, landed, wait_seconds)
-    return [*found, *(Submitted(act=in_words(act)) for act in acts[len(found) :])]
+    return [*found, *(ActOutcome(act=describe_act(act)) for act in acts[len(found) :])]
 
 
 def submit_entries(settings: NodeSettings, entries: Sequence[Entry], wait_seconds: float) -> bool:
-    """Submit public entries; return whether they reached the ledger. Raises SubmissionError, StoreError."""
-    with reading(settings) as view:
-        _check_member(view, stored_register(view.connection, view.network))
+    """Submit public entries; return whether they reached the ledger.
+
+    Raises ActSubmissionError, StoreError.
+    """
+    with open_reader(settings) as view:
+        _check_member(view, load_network_state(view.connection, view.network))
     _queue(settings, entries)
 
     def landed() -> bool | None:
-        with reading(settings) as view:
+        with open_reader(settings) as view:
             return not any(is_queued(view.connection, entry) for entry in entries) or None
 
     return bool(_awaited(settings, landed, wait_seconds))
 
 
-def _check(view: View, acts: Sequence[Act]) -> None:
+def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
     """Raise if an act would have no effect as far as this node knows, before it reaches the ledger."""
-    register = stored_register(view.connection, view.network)
+    register = load_network_state(view.connection, view.network)
     _check_member(view, register)
     today = datetime.datetime.now(ZoneInfo(view.network.time_zone)).date()
     for position, act in enumerate(acts, start=head(view.connection).size):
         try:
             register.apply(view.settings.sp, act, position, today)
-        except ActRefusedError as error:
-            raise ActPointlessError(f"it would have no effect: {error}{_remedy(register, act)}") from error
+        except ActRejectedError as error:
+            raise IneffectiveActError(f"it would have no effect: {error}{_remedy(register, act)}") from error
         _check_rules(register, act, position)
 
 
-def _check_rules(register: Register, act: Act, position: int) -> None:
+def _check_rules(register: NetworkState, act: GovernanceAct, position: int) -> None:
     chosen = register.contracts.at(position).contract
     for relationship in act.relationships if isinstance(act, AdmitInstitution) else ():
-        if text := version_missing(relationship.rules, chosen):
-            raise ActPointlessError(text)
+        if text := find_version_problem(relationship.rules, chosen):
+            raise IneffectiveActError(text)
 
 
-def _remedy(register: Register, act: Act) -> str:
+def _remedy(register: NetworkState, act: GovernanceAct) -> str:
     """What to do about a card or a statement that does not count."""
     if isinstance(act, AdmitMember):
         return _remedy_of_card(register, act.member)
-    if not isinstance(act, Statement) or (institution := register.now.by_lei.get(act.institution)) is None:
+    if (
+        not isinstance(act, InstitutionStatement)
+        or (institution := register.now.by_lei.get(act.institution)) is None
+    ):
         return ""
     if act.number != (number := register.next_number(institution.lei)):
         return f". If it is not on the ledger yet, sign it again with --number {number}"
-    if not verify_statement(institution.identity_key, act.signed(register.id.hex()), act.signature):
+    if not verify_statement(institution.identity_key, act.bytes_to_sign(register.id.hex()), act.signature):
         return ". Sign it with the identity that `yakujo members` shows"
     return ""
 
 
-def _remedy_of_card(register: Register, member: Member) -> str:
+def _remedy_of_card(register: NetworkState, member: Member) -> str:
     """A member that has another key, and a former one that comes back, need a new key."""
     used = register.past_keys(member.sp)
     if register.is_member(member.sp):
@@ -173,7 +189,7 @@ def _remedy_of_card(register: Register, member: Member) -> str:
     )
 
 
-def _check_member(view: View, register: Register) -> None:
+def _check_member(view: StoreReader, register: NetworkState) -> None:
     sp = view.settings.sp
     if not register.is_member(sp):
         raise NoMemberError(
@@ -194,8 +210,8 @@ def _queue(settings: NodeSettings, entries: Sequence[Entry]) -> None:
 def _queue_beside(folder: Path, entries: Sequence[Entry]) -> bool:
     """Write beside the running node; False where it has just closed its store, which must stay as it is."""
     path = folder / STORE_FILE
-    with Turn(folder, BUSY_SECONDS):
-        if seal_of(path).exists():
+    with WriteLock(folder, BUSY_SECONDS):
+        if seal_path(path).exists():
             return False
         with closing(connect(path)) as connection, _transaction(connection):
             connection.execute("PRAGMA wal_autocheckpoint = 0")  # only the node checkpoints the log
@@ -209,10 +225,10 @@ def _queue_alone(folder: Path, entries: Sequence[Entry]) -> bool:
     path = folder / STORE_FILE
     with ExitStack() as stack:
         try:
-            stack.enter_context(alone(folder))
+            stack.enter_context(lock_data_folder(folder))
         except SettingsError:
             return False
-        stack.enter_context(Turn(folder, BUSY_SECONDS))
+        stack.enter_context(WriteLock(folder, BUSY_SECONDS))
         connection = open_store(path)
         stack.callback(close_store, connection, path)
         with _transaction(connection):
@@ -245,9 +261,11 @@ def _awaited(settings: NodeSettings, landed: Callable[[], Found | None], wait_se
     return found
 
 
-def _landed(view: View, register: Callable[[], Register], act: Act, after: int) -> Submitted | None:
+def _landed(
+    view: StoreReader, register: Callable[[], NetworkState], act: GovernanceAct, after: int
+) -> ActOutcome | None:
     """Return the outcome of an act submitted after position `after`; None while it is pending."""
-    rows = each(
+    rows = fetch_all(
         view.connection,
         "SELECT position, in_effect, fault FROM act WHERE sp = ? AND act = ? AND position > ?"
         " ORDER BY position LIMIT 1",
@@ -258,7 +276,7 @@ def _landed(view: View, register: Callable[[], Register], act: Act, after: int) 
     if not rows:
         return None
     ((position, in_effect, fault),) = rows
-    told = Submitted(act=in_words(act), position=position, in_effect=bool(in_effect), fault=fault)
+    told = ActOutcome(act=describe_act(act), position=position, in_effect=bool(in_effect), fault=fault)
     name = proposal_id(act)
     if name is None or in_effect or fault:
         return told
@@ -268,9 +286,9 @@ def _landed(view: View, register: Callable[[], Register], act: Act, after: int) 
     return told.model_copy(update={"proposal": name, "voted": voted, "needed": register().needed_for(said)})
 
 
-def sentence(found: Submitted) -> str:
+def describe_outcome(found: ActOutcome) -> str:
     """Describe the outcome of a governance act for the operator, with any votes still needed."""
-    act = briefly(found.act)
+    act = shorten_description(found.act)
     if found.position is None:
         return f"{act}: it waits in the outbox; `yakujo members` shows it once it is on the ledger"
     where = f"{act}: entry {found.position}"
@@ -284,10 +302,10 @@ def sentence(found: Submitted) -> str:
     return f"{where}; so far from {', '.join(found.voted)}, {votes}{how}"
 
 
-def together(parts: Sequence[Submitted]) -> SubmittedList:
+def combine_outcomes(parts: Sequence[ActOutcome]) -> ActListOutcome:
     """Combine the outcomes of a list's parts into one outcome."""
     last = parts[-1]
-    return SubmittedList(
+    return ActListOutcome(
         act=f"a list in {len(parts)} parts" if len(parts) > 1 else last.act,
         proposal=None if len(parts) > 1 else last.proposal,
         position=last.position,
@@ -299,12 +317,12 @@ def together(parts: Sequence[Submitted]) -> SubmittedList:
     )
 
 
-def summary(found: SubmittedList) -> str:
+def describe_list_outcome(found: ActListOutcome) -> str:
     """Describe for the operator the outcome of a list that was submitted as several acts."""
     if len(found.parts) == 1:
-        return sentence(found.parts[0])
+        return describe_outcome(found.parts[0])
     if lost := [one for one in found.parts if one.fault]:
-        return "\n".join(map(sentence, lost))
+        return "\n".join(map(describe_outcome, lost))
     parts = f"the list has {len(found.parts)} parts"
     if found.position is None:
         return f"{parts}: they wait in the outbox; `yakujo members` shows them once they are on the ledger"

@@ -11,17 +11,17 @@ from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing, taking_back
 from node.governance.key_grants import KeyOfDay
-from node.inspection.view import View
+from node.inspection.store_reader import StoreReader
 from node.ledger.entry import DocumentEntry, EntryKind, GrantEntry, KeyEntry, SealedEntry, decode_entry
-from node.register.ledger_time import machine_clock, on_the_clock
+from node.register.ledger_time import machine_clock, to_local_time
 from node.replica.replica import head
-from node.sealing.own_secrets import sealed_alone
-from node.sealing.sealing import new_secret
-from node.settlement.notes import Answered, Told
-from node.settlement.records import find_instruction, known_answers
-from node.settlement.span import begun, ended, span_of
+from node.sealing.cipher import new_secret
+from node.sealing.institution_secrets import encrypt_for_institution
+from node.settlement.instructing_range import build_end_entry, build_start_entry, load_instructing_range
+from node.settlement.notes import CustodianResponseNote, HandoverInstruction
+from node.settlement.records import find_instruction, load_responses
 from node.setup.cards import SetupError
-from node.store.store import each
+from node.store.store import fetch_all
 
 _TOLD = """
     SELECT entry, trade, account, number, instruction.position, latest, standing, instruction
@@ -30,7 +30,7 @@ _TOLD = """
 """
 
 
-def heard_by_telephone(view: View, reference: str, person: str) -> list[KeyEntry | SealedEntry]:
+def build_phone_cancellation(view: StoreReader, reference: str, person: str) -> list[KeyEntry | SealedEntry]:
     """Build the entries that record a custodian's cancellation, confirmed to `person` by telephone.
 
     reference: of the instruction or its cancellation. Raises SetupError unless a cancellation is awaited.
@@ -52,46 +52,56 @@ def heard_by_telephone(view: View, reference: str, person: str) -> list[KeyEntry
         about=taken_back,
         statuses=(CustodianStatus(stage=Stage.CANCELLED, reasons=(heard,)),),
     )
-    today = on_the_clock(machine_clock(), view.network.time_zone).date()
-    return _sealed(view, lei, today, view.register.readers_of(lei, today), [Answered(answer=answer)])
+    today = to_local_time(machine_clock(), view.network.time_zone).date()
+    return _sealed(
+        view,
+        lei,
+        today,
+        view.register.institution_reader_keys(lei, today),
+        [CustodianResponseNote(answer=answer)],
+    )
 
 
-def begins_or_ends(view: View, lei: str, *, begins: bool) -> DocumentEntry:
+def build_instructing_switch(view: StoreReader, lei: str, *, begins: bool) -> DocumentEntry:
     """Build the entry by which an institution resumes or stops instructing custodians for new trades.
 
     Raises SetupError if it changes nothing, or this node does not act for the institution.
     """
     _check_served(view, lei)
-    span = span_of(view.connection, lei)
+    span = load_instructing_range(view.connection, lei)
     if span is None:
         raise SetupError(f"{view.name_of(lei)} has never instructed: it begins with its custodian's file")
     if begins == (span.until is None):
         how = "instructs its custodians already" if begins else "does not instruct custodians any more"
         raise SetupError(f"{view.name_of(lei)} {how}")
     size = head(view.connection).size
-    return begun(view.register, lei, size) if begins else ended(view.register, lei, size)
+    return (
+        build_start_entry(view.register, lei, size) if begins else build_end_entry(view.register, lei, size)
+    )
 
 
-def instruction_grants(view: View, lei: str, grantee: KeyOfDay) -> list[KeyEntry | SealedEntry]:
+def instruction_grants(view: StoreReader, lei: str, grantee: KeyOfDay) -> list[KeyEntry | SealedEntry]:
     """Build entries that give another SP of an institution all its instructions and their answers.
 
     They are destroyed with their trades' days there too. Raises SetupError unless this node acts for it.
     """
-    by_day = dict[datetime.date, list[Told]]()
+    by_day = dict[datetime.date, list[HandoverInstruction]]()
     for day, told in _told(view, lei):
         by_day.setdefault(day, []).append(told)
     return [one for day, notes in by_day.items() for one in _sealed(view, lei, day, [grantee(day)], notes)]
 
 
-def _told(view: View, lei: str) -> Iterator[tuple[datetime.date, Told]]:
-    for raw, trade, account, number, position, latest, standing, text in each(view.connection, _TOLD, lei):
+def _told(view: StoreReader, lei: str) -> Iterator[tuple[datetime.date, HandoverInstruction]]:
+    for raw, trade, account, number, position, latest, standing, text in fetch_all(
+        view.connection, _TOLD, lei
+    ):
         entry = decode_entry(raw)
         assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
         # Nodes of earlier releases would pass over a note with the quantity's type.
         instruction = replace(SettlementInstruction.model_validate_json(text), quantity_type=None, claim=None)
         yield (
             entry.day,
-            Told(
+            HandoverInstruction(
                 trade=trade,
                 account=account,
                 number=number,
@@ -99,24 +109,24 @@ def _told(view: View, lei: str) -> Iterator[tuple[datetime.date, Told]]:
                 latest=latest,
                 standing=Standing(standing),
                 instruction=instruction,
-                answers=tuple(known_answers(view.connection, lei, instruction.reference)),
+                answers=tuple(load_responses(view.connection, lei, instruction.reference)),
             ),
         )
 
 
 def _sealed(
-    view: View,
+    view: StoreReader,
     lei: str,
     day: datetime.date,
     readers: Sequence[MLKEM768X25519PublicKey],
-    notes: Sequence[Answered | Told],
+    notes: Sequence[CustodianResponseNote | HandoverInstruction],
 ) -> list[KeyEntry | SealedEntry]:
     _check_served(view, lei)
     register, sp = view.register, view.settings.sp
     secret = new_secret(register.id, lei, lei, day, acts=register.acts)
-    return sealed_alone(secret, sp, readers, EntryKind.CUSTODIAN, map(canonical_bytes, notes))
+    return encrypt_for_institution(secret, sp, readers, EntryKind.CUSTODIAN, map(canonical_bytes, notes))
 
 
-def _check_served(view: View, lei: str) -> None:
+def _check_served(view: StoreReader, lei: str) -> None:
     if lei not in view.register.served_by(view.settings.sp):
         raise SetupError(f"{view.settings.sp} does not act for {lei}: an SP that does must do this")

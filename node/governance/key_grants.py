@@ -11,15 +11,15 @@ from typing import NamedTuple
 
 from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
-from adapters.toml_text import toml_of
-from adapters.unreadable import unreadable
+from adapters.file_errors import describe_read_error
+from adapters.toml_text import parse_toml
 from canonical.base import Canonical
 from canonical.encoding import canonical_bytes
-from node.casework.deed import deeds
-from node.inspection.view import View
+from node.casework.user_action import iter_user_actions
+from node.inspection.store_reader import StoreReader
 from node.keys.day_keys import DayKeyError
 from node.keys.keyring import KeyRing
-from node.keys.node_keys import PublicKeyInvalidError, encryption_public_key
+from node.keys.node_keys import PublicKeyInvalidError, parse_encryption_key
 from node.ledger.entry import (
     DAYS_MAX,
     DayKeysEntry,
@@ -31,15 +31,15 @@ from node.ledger.entry import (
     SealedEntry,
 )
 from node.network.network_file import delegation_id
-from node.register.ledger_time import machine_clock, on_the_clock
-from node.register.stored import stored_register
+from node.register.ledger_time import machine_clock, to_local_time
+from node.register.replay import load_network_state
+from node.sealing.cipher import grant_secret, new_secret
 from node.sealing.day_secrets import DaySecrets
-from node.sealing.document import seal_document
-from node.sealing.documents import is_own, stored_documents
-from node.sealing.own_secrets import sealed_alone
-from node.sealing.sealing import grant_secret, new_secret
+from node.sealing.document import encrypt_document
+from node.sealing.document_store import is_internal_document, load_documents
+from node.sealing.institution_secrets import encrypt_for_institution
 from node.setup.cards import SetupError
-from node.store.store import each
+from node.store.store import fetch_all
 
 LastingKey = MLKEM768X25519PublicKey
 KeyOfDay = Callable[[datetime.date], MLKEM768X25519PublicKey]
@@ -59,35 +59,35 @@ class GranteeKeys(NamedTuple):
     lasting: LastingKey
 
 
-def grantee_of_card(path: Path) -> GranteeKeys:
+def load_grantee_keys(path: Path) -> GranteeKeys:
     """Load a grantee's key from its card; the one key serves for all days. Raises SetupError."""
     try:
-        card = GranteeCard.model_validate(toml_of(path.read_bytes()))
-        key = encryption_public_key(card.encryption_key)
+        card = GranteeCard.model_validate(parse_toml(path.read_bytes()))
+        key = parse_encryption_key(card.encryption_key)
     except OSError as error:
-        raise SetupError(unreadable(path, error)) from error
+        raise SetupError(describe_read_error(path, error)) from error
     except (ValueError, PublicKeyInvalidError) as error:
         raise SetupError(f"{path} is not a reader's card, as `yakujo keys reader` writes it") from error
     return GranteeKeys(lambda _: key, key)
 
 
-def grantee_of_sp(view: View, lei: str, sp: str) -> GranteeKeys:
+def find_sp_keys(view: StoreReader, lei: str, sp: str) -> GranteeKeys:
     """Return the public keys of another SP that acts for the institution. Raises SetupError."""
-    register = stored_register(view.connection, view.network)
+    register = load_network_state(view.connection, view.network)
     if lei not in register.served_by(sp):
         raise SetupError(f"{sp} does not act for {lei}: the institution must delegate to it first")
 
     def of_day(day: datetime.date) -> MLKEM768X25519PublicKey:
-        key = register.reader(lei, sp, day)
+        key = register.reader_key(lei, sp, day)
         assert key is not None, "it acts for it"
         return key
 
     own = next(one for one in register.now.by_lei[lei].delegations if one.sp == sp)
-    return GranteeKeys(of_day, encryption_public_key(own.encryption_key))
+    return GranteeKeys(of_day, parse_encryption_key(own.encryption_key))
 
 
-def grants(
-    view: View,
+def build_grants(
+    view: StoreReader,
     ring: KeyRing,
     lei: str,
     grantee: KeyOfDay,
@@ -100,31 +100,31 @@ def grants(
     """
     return [
         grant_secret(secret, grantee(secret.day))
-        for secret in _secrets(view, ring, lei).of_institution(lei)
+        for secret in _secrets(view, ring, lei).for_institution(lei)
         if (first is None or first <= secret.day) and (last is None or secret.day <= last)
     ]
 
 
-def next_secrets(view: View, ring: KeyRing, lei: str) -> list[KeyEntry]:
+def next_secrets(view: StoreReader, ring: KeyRing, lei: str) -> list[KeyEntry]:
     """Create an institution's next day secrets now, instead of with its next message.
 
     Each names its predecessor, so an SP that was granted that one knows it has all, and need not wait. Raises
     SetupError or SecretsUnreadableError.
     """
-    today = on_the_clock(machine_clock(), view.network.time_zone).date()
-    return _secrets(view, ring, lei).next_of(lei, today)
+    today = to_local_time(machine_clock(), view.network.time_zone).date()
+    return _secrets(view, ring, lei).create_missing_entries(lei, today)
 
 
-def _secrets(view: View, ring: KeyRing, lei: str) -> DaySecrets:
-    register = stored_register(view.connection, view.network)
+def _secrets(view: StoreReader, ring: KeyRing, lei: str) -> DaySecrets:
+    register = load_network_state(view.connection, view.network)
     _check_served(view, lei)
     secrets = DaySecrets(view.settings.sp, register, ring)
-    secrets.learn_stored(view.connection)
+    secrets.load(view.connection)
     return secrets
 
 
 def document_grants(
-    view: View, ring: KeyRing, lei: str, grantee: LastingKey, *, is_sp: bool
+    view: StoreReader, ring: KeyRing, lei: str, grantee: LastingKey, *, is_sp: bool
 ) -> list[DocumentEntry]:
     """Encrypt for a grantee all agreed or proposed documents of an institution that this node has.
 
@@ -134,48 +134,50 @@ def document_grants(
     """
     _check_served(view, lei)
     return [
-        seal_document(document, [grantee])
-        for document in stored_documents(view.connection, view.network.id, ring)
-        if lei in (document.broker, document.investor) and (is_sp or not is_own(document))
+        encrypt_document(document, [grantee])
+        for document in load_documents(view.connection, view.network.id, ring)
+        if lei in (document.broker, document.investor) and (is_sp or not is_internal_document(document))
     ]
 
 
-def deed_grants(
-    view: View, lei: str, grantee: KeyOfDay, first: datetime.date | None, last: datetime.date | None
+def user_action_grants(
+    view: StoreReader, lei: str, grantee: KeyOfDay, first: datetime.date | None, last: datetime.date | None
 ) -> list[KeyEntry | SealedEntry]:
     """Encrypt an institution's user actions of a date range for another SP that acts for it.
 
     They are destroyed with their day there too. Raises SetupError unless this node acts for the institution.
     """
     _check_served(view, lei)
-    register = stored_register(view.connection, view.network)
+    register = load_network_state(view.connection, view.network)
     by_day = dict[datetime.date, list[bytes]]()
-    for one in deeds(view.connection, lei, first=first, last=last):
+    for one in iter_user_actions(view.connection, lei, first=first, last=last):
         if one.day is not None:  # others are on their way to the ledger, and to all SPs of today
             by_day.setdefault(one.day, []).append(canonical_bytes(one.deed))
     found = list[KeyEntry | SealedEntry]()
     for day, done in by_day.items():
         secret = new_secret(register.id, lei, lei, day, acts=register.acts)
-        found += sealed_alone(secret, view.settings.sp, [grantee(day)], EntryKind.DEED, done)
+        found += encrypt_for_institution(secret, view.settings.sp, [grantee(day)], EntryKind.DEED, done)
     return found
 
 
-def retirements(view: View, lei: str) -> list[RetireEntry]:
+def build_retirements(view: StoreReader, lei: str) -> list[RetireEntry]:
     """Build the entries that retire an institution's current day secrets. Raises SetupError."""
     _check_served(view, lei)
-    rows = each(view.connection, "SELECT last FROM chain WHERE retired = 0 AND ? IN (broker, investor)", lei)
+    rows = fetch_all(
+        view.connection, "SELECT last FROM chain WHERE retired = 0 AND ? IN (broker, investor)", lei
+    )
     return [RetireEntry(key_id) for (key_id,) in rows]
 
 
-def announcement(
-    view: View, ring: KeyRing, lei: str, first: datetime.date, last: datetime.date
+def announce_day_keys(
+    view: StoreReader, ring: KeyRing, lei: str, first: datetime.date, last: datetime.date
 ) -> list[DayKeysEntry]:
     """Build entries that announce this SP's day keys for an institution. Raises SetupError."""
     _check_served(view, lei)
     if last < first:
         raise SetupError(f"{last} is before {first}")
     days = ring.keys.institutions[lei].days
-    register = stored_register(view.connection, view.network)
+    register = load_network_state(view.connection, view.network)
     own = next(d for d in register.now.by_lei[lei].delegations if d.sp == view.settings.sp)
     called = delegation_id(lei, own)
     try:
@@ -199,7 +201,7 @@ def _days(first: datetime.date, last: datetime.date) -> Iterator[datetime.date]:
         yield first + datetime.timedelta(days=number)
 
 
-def _check_served(view: View, lei: str) -> None:
-    register = stored_register(view.connection, view.network)
+def _check_served(view: StoreReader, lei: str) -> None:
+    register = load_network_state(view.connection, view.network)
     if lei not in register.served_by(view.settings.sp):
         raise SetupError(f"{view.settings.sp} does not act for {lei}: an SP that does must do this")

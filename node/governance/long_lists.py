@@ -7,30 +7,30 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final, TypeVar
 
-from node.base.toml_files import made_of
-from node.governance.statements import refuse_too_large, size_of
-from node.network.act import ACT_BYTES_MAX, ListSecurities, StateFunds
+from node.base.toml_files import validate_model
+from node.governance.statements import act_size, check_act_size
+from node.network.act import ACT_BYTES_MAX, DeclareFunds, ListSecurities
 from node.network.act_votes import LISTED_MAX
 from node.setup.cards import SetupError
 
 FILE_MAX: Final = 20_000  # securities or funds
 
-Long = TypeVar("Long", ListSecurities, StateFunds)
+ListAct = TypeVar("ListAct", ListSecurities, DeclareFunds)
 
 
-def listed(model: type[Long], given: Mapping[str, Any], name: str, place: str = "") -> Long:
+def build_list_act(model: type[ListAct], given: Mapping[str, Any], name: str, place: str = "") -> ListAct:
     """Validate the list `given[name]` as one act of any size. place: error prefix. Raises SetupError."""
     tables = given.get(name)
     if not isinstance(tables, list) or len(tables) <= LISTED_MAX:
-        return made_of(model, given, SetupError, place)
+        return validate_model(model, given, SetupError, place)
     if len(tables) > FILE_MAX:
         raise SetupError(f"{place}{name}: there are {len(tables):,}, at most {FILE_MAX:,} may be in a file")
-    made: list[Long] = []
+    made: list[ListAct] = []
     faults: dict[str, None] = {}  # errors outside the list repeat in each part
     for first in range(0, len(tables), LISTED_MAX):
         part = {**given, name: tables[first : first + LISTED_MAX]}
         try:
-            made.append(made_of(model, part, SetupError, place))
+            made.append(validate_model(model, part, SetupError, place))
         except SetupError as error:
             faults |= dict.fromkeys(_renumbered(str(error), name, first).splitlines())
     if faults:
@@ -43,7 +43,7 @@ def _renumbered(text: str, name: str, first: int) -> str:
     return re.sub(rf"\b{name}\[(\d+)\]", lambda found: f"{name}[{int(found[1]) + first}]", text)
 
 
-def in_parts(act: Long, place: str = "") -> tuple[Long, ...]:
+def split_act(act: ListAct, place: str = "") -> tuple[ListAct, ...]:
     """Split a list act into acts that each fit a ledger entry, in the order of submission.
 
     Closed accounts go in the first part, since other funds may reuse their codes. Raises SetupError if a
@@ -51,11 +51,11 @@ def in_parts(act: Long, place: str = "") -> tuple[Long, ...]:
     """
     name = "securities" if isinstance(act, ListSecurities) else "funds"
     entries = getattr(act, name)
-    if len(entries) <= LISTED_MAX and size_of(act) <= ACT_BYTES_MAX:
+    if len(entries) <= LISTED_MAX and act_size(act) <= ACT_BYTES_MAX:
         return (act,)
     if len(entries) <= 1:
-        refuse_too_large(act, place)
+        check_act_size(act, place)
     half = len(entries) // 2
     later: dict[str, Any] = {name: entries[half:]} | ({"closed": ()} if name == "funds" else {})
-    halves: list[Long] = [act.model_copy(update={name: entries[:half]}), act.model_copy(update=later)]
-    return tuple(part for each in halves for part in in_parts(each, place))
+    halves: list[ListAct] = [act.model_copy(update={name: entries[:half]}), act.model_copy(update=later)]
+    return tuple(part for each in halves for part in split_act(each, place))

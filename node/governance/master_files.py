@@ -14,31 +14,31 @@ from typing import Any, TypeVar
 
 from pydantic import ValidationError
 
-from adapters.unreadable import unreadable
+from adapters.file_errors import describe_read_error
 from canonical.rules.timetable import DEADLINES_MAX
-from node.base.list_files import is_list
-from node.base.toml_files import alike
-from node.governance.long_lists import FILE_MAX, Long, in_parts, listed
-from node.governance.master_lists import List, funds_in, securities_in
-from node.governance.statements import act_of, document_of, signed_by, statement_of
-from node.governance.typed_codes import code_faults, with_plain_codes
-from node.keys.identity import Identity
+from node.base.list_files import is_list_file
+from node.base.toml_files import find_close_match
+from node.governance.code_validation import code_faults, normalize_codes
+from node.governance.long_lists import FILE_MAX, ListAct, build_list_act, split_act
+from node.governance.master_lists import MasterList, read_fund_list, read_securities
+from node.governance.statements import add_signature, build_document, build_statement, validate_act
+from node.keys.identity import InstitutionIdentity
 from node.network.act import (
     AdmitInstitution,
-    Correct,
+    CorrectEntry,
+    DeclareCodes,
+    DeclareFunds,
     InstitutionAct,
     ListSecurities,
     MembersAct,
-    Relate,
     SetCalendar,
     SetDeadlines,
     SetMarket,
-    StateCodes,
-    StateFunds,
+    StartRelationship,
 )
 from node.network.network_file import Network, NetworkDeadlines, Security
-from node.rules.document import read_tree
-from node.sealing.document import TEXT_BYTES_MAX, About, Document
+from node.rules.document import read_rules_toml
+from node.sealing.document import TEXT_BYTES_MAX, DocumentKind, PrivateDocument
 from node.setup.cards import SetupError
 from node.setup.market_clocks import with_clock
 
@@ -46,10 +46,10 @@ DAYS_TO_VOTE = 7
 _FUNDS = frozenset({"funds", "closed"})
 _NAMES = frozenset({"name", "bic", "codes"})
 
-Checked = TypeVar("Checked", AdmitInstitution, ListSecurities, StateCodes, StateFunds)
+Checked = TypeVar("Checked", AdmitInstitution, ListSecurities, DeclareCodes, DeclareFunds)
 
 
-def common_changes(
+def load_member_votes(
     path: Path,
     since: datetime.date | None = None,
     *,
@@ -64,29 +64,29 @@ def common_changes(
     act = _common_change(path, since, today)
     if not isinstance(act, ListSecurities):
         return (act,)
-    parts = in_parts(act, f"{path}: ")
+    parts = split_act(act, f"{path}: ")
     if len(parts) == 1:
         return parts
     new = tuple(one for one in act.securities if one not in known)
     if not new:
         raise SetupError(f"{path}: the network lists all {len(act.securities):,} securities as they are here")
-    return in_parts(act.model_copy(update={"securities": new}), f"{path}: ")
+    return split_act(act.model_copy(update={"securities": new}), f"{path}: ")
 
 
 def _common_change(path: Path, since: datetime.date | None, today: datetime.date | None) -> MembersAct:
-    if since is None and is_list(path):
-        return _of_list(path, ListSecurities, {}, "securities", securities_in(path))
-    tree = _alone(read_tree(path))
+    if since is None and is_list_file(path):
+        return _of_list(path, ListSecurities, {}, "securities", read_securities(path))
+    tree = _alone(read_rules_toml(path))
     if "market" in tree:
         return _market(path, tree, since, today or datetime.datetime.now(datetime.UTC).date())
     if since is not None:
         raise SetupError(f"{path} has no market: a first trade date is only for that")
     if "institution" in tree:
-        return _sound(f"{path}: ", _admission(path, tree))
+        return _validate_codes(f"{path}: ", _admission(path, tree))
     if "securities" in tree:
-        return _sound(f"{path}: ", listed(ListSecurities, tree, "securities", f"{path}: "))
+        return _validate_codes(f"{path}: ", build_list_act(ListSecurities, tree, "securities", f"{path}: "))
     if "calendar" in tree:
-        return act_of(SetCalendar, tree, f"{path}: ")
+        return validate_act(SetCalendar, tree, f"{path}: ")
     _refuse_misspelt(path, tree, ("institution", "securities", "calendar", "market"))
     known = "institution, securities, calendar or market"
     raise SetupError(f"{path} has no {known}: members vote only on those")
@@ -94,7 +94,7 @@ def _common_change(path: Path, since: datetime.date | None, today: datetime.date
 
 def _admission(path: Path, tree: dict[str, Any]) -> AdmitInstitution:
     try:
-        return act_of(AdmitInstitution, tree, f"{path}: ")
+        return validate_act(AdmitInstitution, tree, f"{path}: ")
     except SetupError as error:
         where = "copy it from identity.toml, which `yakujo identity` writes at the institution"
         text = str(error).replace(
@@ -103,18 +103,20 @@ def _admission(path: Path, tree: dict[str, Any]) -> AdmitInstitution:
         raise SetupError(text) from error
 
 
-def _sound(place: str, act: Checked) -> Checked:
+def _validate_codes(place: str, act: Checked) -> Checked:
     """Normalize and validate an act's codes. place: an error prefix. Raises SetupError."""
-    act = with_plain_codes(act)
+    act = normalize_codes(act)
     if faults := [f"{place}{fault}" for fault in code_faults(act)]:
         raise SetupError("\n".join(faults))
     return act
 
 
-def _of_list(path: Path, model: type[Long], given: Mapping[str, Any], name: str, found: List) -> Long:
+def _of_list(
+    path: Path, model: type[ListAct], given: Mapping[str, Any], name: str, found: MasterList
+) -> ListAct:
     """The act of what a list says. name: of its tables in the act. Raises SetupError."""
     try:
-        return _sound("", listed(model, {**given, name: found.tables}, name))
+        return _validate_codes("", build_list_act(model, {**given, name: found.tables}, name))
     except SetupError as error:
         faults = found.told(str(error)).splitlines()
         raise SetupError("\n".join(f"{path}: {fault}" for fault in faults)) from error
@@ -123,7 +125,7 @@ def _of_list(path: Path, model: type[Long], given: Mapping[str, Any], name: str,
 def _refuse_misspelt(path: Path, tree: Mapping[str, Any], known: Sequence[str]) -> None:
     """Raise SetupError where a name is nearly one of those that a file must have."""
     for name in tree:
-        if meant := alike(name, known):
+        if meant := find_close_match(name, known):
             raise SetupError(f"{path}: there is no {name} here: do you mean {meant[0]}?")
 
 
@@ -133,10 +135,10 @@ def _market(path: Path, tree: dict[str, Any], since: datetime.date | None, today
     if isinstance(market, dict):
         named = {"from_trade_date": since} if since is not None else {}
         market = with_clock({**market, **named}, today + datetime.timedelta(days=DAYS_TO_VOTE))
-    return act_of(SetMarket, {**tree, "market": market}, f"{path}: ")
+    return validate_act(SetMarket, {**tree, "market": market}, f"{path}: ")
 
 
-def deadlines_change(times: str, since: datetime.date, *, at_once: bool) -> SetDeadlines:
+def build_deadlines_vote(times: str, since: datetime.date, *, at_once: bool) -> SetDeadlines:
     """Build a vote on the network's deadlines. times: "15:45,16:00" or "none". Raises SetupError."""
     named = [] if times == "none" else times.split(",")
     tree = {"from_trade_date": since, "remind_at": named, "allege_at_once": at_once}
@@ -148,25 +150,27 @@ def deadlines_change(times: str, since: datetime.date, *, at_once: bool) -> SetD
     return SetDeadlines(deadlines=deadlines)
 
 
-def own_changes(path: Path, identity: Identity, network: Network, number: int) -> tuple[InstitutionAct, ...]:
+def load_own_changes(
+    path: Path, identity: InstitutionIdentity, network: Network, number: int
+) -> tuple[InstitutionAct, ...]:
     """Read an institution's funds or codes as signed statements. Raises SetupError, RulesDocumentError."""
     act = _own_change(path, identity, number)
-    parts: tuple[StateCodes | StateFunds, ...] = (act,)
-    if isinstance(act, StateFunds):
+    parts: tuple[DeclareCodes | DeclareFunds, ...] = (act,)
+    if isinstance(act, DeclareFunds):
         last = act.model_copy(update={"number": number + FILE_MAX})  # no part has a longer one
-        parts = in_parts(last, f"{path}: ")
+        parts = split_act(last, f"{path}: ")
     numbered = (part.model_copy(update={"number": number + at}) for at, part in enumerate(parts))
-    return tuple(signed_by(identity, network, part) for part in numbered)
+    return tuple(add_signature(identity, network, part) for part in numbered)
 
 
-def _own_change(path: Path, identity: Identity, number: int) -> StateCodes | StateFunds:
+def _own_change(path: Path, identity: InstitutionIdentity, number: int) -> DeclareCodes | DeclareFunds:
     by = {"institution": identity.lei, "number": number}
-    if is_list(path):
-        found = funds_in(path)
+    if is_list_file(path):
+        found = read_fund_list(path)
         for fund in found.tables:
             fund["investor"] = identity.lei
-        return _of_list(path, StateFunds, by, "funds", found)
-    said = read_tree(path)
+        return _of_list(path, DeclareFunds, by, "funds", found)
+    said = read_rules_toml(path)
     tree = {**said, **by}
     has_funds, has_names = not _FUNDS.isdisjoint(said), not _NAMES.isdisjoint(said)
     if has_funds and has_names:
@@ -177,22 +181,22 @@ def _own_change(path: Path, identity: Identity, number: int) -> StateCodes | Sta
         for fund in tree.get("funds", []):
             if isinstance(fund, dict):
                 fund.setdefault("investor", identity.lei)
-        return _sound(f"{path}: ", listed(StateFunds, tree, "funds", f"{path}: "))
+        return _validate_codes(f"{path}: ", build_list_act(DeclareFunds, tree, "funds", f"{path}: "))
     if has_names:
-        return _sound(f"{path}: ", act_of(StateCodes, tree, f"{path}: "))
+        return _validate_codes(f"{path}: ", validate_act(DeclareCodes, tree, f"{path}: "))
     _refuse_misspelt(path, said, (*sorted(_FUNDS), *sorted(_NAMES)))
     raise SetupError(f"{path} has neither funds nor a name: an institution can state only those")
 
 
-def correction(
-    identity: Identity,
+def sign_correction(
+    identity: InstitutionIdentity,
     document: Path,
     network: Network,
     number: int,
     *,
     sides: tuple[str, str],
     position: int,
-) -> tuple[Correct, Document]:
+) -> tuple[CorrectEntry, PrivateDocument]:
     """Sign a statement that a document corrects the ledger entry at a position, and return both.
 
     sides: the LEIs of broker and investor. Raises SetupError.
@@ -203,20 +207,22 @@ def correction(
         with document.open("rb") as file:
             text = file.read(TEXT_BYTES_MAX + 1)
     except OSError as error:
-        raise SetupError(unreadable(document, error)) from error
-    made = document_of(network, *sides, About.CORRECTION, text)
+        raise SetupError(describe_read_error(document, error)) from error
+    made = build_document(network, *sides, DocumentKind.CORRECTION, text)
     tree = {"broker": sides[0], "investor": sides[1], "position": position, "document": made.id.hex()}
-    return statement_of(Correct, identity, network, number, **tree), made
+    return build_statement(CorrectEntry, identity, network, number, **tree), made
 
 
-def relation(identity: Identity, network: Network, number: int, sides: tuple[str, str]) -> Relate:
+def sign_relationship(
+    identity: InstitutionIdentity, network: Network, number: int, sides: tuple[str, str]
+) -> StartRelationship:
     """Sign one side's statement that it confirms trades with the other.
 
     sides: the LEIs of broker and investor. Raises SetupError.
     """
     if identity.lei not in sides:
         raise SetupError(f"{identity.lei} is not a party to it: the parties are {sides[0]} and {sides[1]}")
-    return statement_of(Relate, identity, network, number, broker=sides[0], investor=sides[1])
+    return build_statement(StartRelationship, identity, network, number, broker=sides[0], investor=sides[1])
 
 
 def _alone(tree: dict[str, Any]) -> dict[str, Any]:

@@ -5,9 +5,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from adapters.mapping.typed import plain_code
+from adapters.mapping.human_input import restore_code
 from canonical.identifiers import AccountScheme
-from node.base.list_files import ListRow, rows_in
+from node.base.list_files import ListRow, read_list_rows
 from node.setup.cards import SetupError
 
 SECURITY: Final = ("isin", "japan_code", "name")
@@ -17,7 +17,7 @@ BETWEEN: Final = ";"
 """The separator of codes in one cell. With a comma, a spreadsheet would merge two into a number."""
 
 
-class List(NamedTuple):
+class MasterList(NamedTuple):
     """The securities or funds read from a list file. lines: the line number of each."""
 
     tables: list[dict[str, Any]]
@@ -31,20 +31,20 @@ class List(NamedTuple):
         return f"line {self.lines[int(found[1]) - 1]}{', ' if found[2] else ''}"
 
 
-def securities_in(path: Path) -> List:
+def read_securities(path: Path) -> MasterList:
     """Read a list file of securities. Raises SetupError."""
-    rows = rows_in(path, SECURITY, ("isin",), SetupError)
-    return List([_security(row.cells) for row in rows], [row.line for row in rows])
+    rows = read_list_rows(path, SECURITY, ("isin",), SetupError)
+    return MasterList([_security(row.cells) for row in rows], [row.line for row in rows])
 
 
-def funds_in(path: Path) -> List:
+def read_fund_list(path: Path) -> MasterList:
     """Read a list file of funds. Raises SetupError."""
-    rows = rows_in(path, FUND, ("account",), SetupError)
-    return List([_fund(row) for row in rows], [row.line for row in rows])
+    rows = read_list_rows(path, FUND, ("account",), SetupError)
+    return MasterList([_fund(row) for row in rows], [row.line for row in rows])
 
 
 def _security(cells: Mapping[str, str]) -> dict[str, Any]:
-    code = plain_code(cells["japan_code"])
+    code = restore_code(cells["japan_code"])
     return {"isin": cells["isin"], "name": cells["name"], **({"japan_code": code} if code else {})}
 
 

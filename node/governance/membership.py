@@ -2,16 +2,16 @@
 
 import datetime
 
-from node.base.printed import PrintedModel
-from node.inspection.view import View
-from node.network.act_words import fingerprint, in_words
+from node.base.output_model import OutputModel
+from node.inspection.store_reader import StoreReader
+from node.network.act_descriptions import describe_act, fingerprint
 from node.network.network_file import Institution, Member
-from node.register.register import Register
-from node.register.stored import history, stored_register
+from node.register.replay import list_governance_acts, load_network_state
+from node.register.state import NetworkState
 from node.replica.replica import head
 
 
-class MemberShown(PrintedModel):
+class MemberInfo(OutputModel):
     """A member service provider. key: its signing key's fingerprint. acts_for: its institutions' LEIs."""
 
     sp: str
@@ -20,14 +20,14 @@ class MemberShown(PrintedModel):
     acts_for: tuple[str, ...]
 
 
-class DelegationShown(PrintedModel):
+class DelegationInfo(OutputModel):
     """An institution's delegation to a service provider. until: its last business day, if any."""
 
     sp: str
     until: datetime.date | None
 
 
-class InstitutionShown(PrintedModel):
+class InstitutionInfo(OutputModel):
     """An institution. identity: its identity key's fingerprint. next_number: of its next statement."""
 
     lei: str
@@ -35,10 +35,10 @@ class InstitutionShown(PrintedModel):
     role: str
     identity: str
     next_number: int
-    delegations: tuple[DelegationShown, ...]
+    delegations: tuple[DelegationInfo, ...]
 
 
-class VoteShown(PrintedModel):
+class PendingVoteInfo(OutputModel):
     """A pending proposal. act: its description. voted: who is for it. needed: the votes required."""
 
     act: str
@@ -46,7 +46,7 @@ class VoteShown(PrintedModel):
     needed: int
 
 
-class ActShown(PrintedModel):
+class GovernanceActInfo(OutputModel):
     """A governance act on the ledger. sp: whose block carried it. fault: why it has no effect."""
 
     position: int
@@ -57,23 +57,25 @@ class ActShown(PrintedModel):
     fault: str | None
 
 
-class Membership(PrintedModel):
+class Membership(OutputModel):
     """The output of `yakujo members`, as of a ledger of `size` entries. network: the network's id."""
 
     name: str
     network: str
     size: int
-    members: tuple[MemberShown, ...]
-    institutions: tuple[InstitutionShown, ...]
-    pending: tuple[VoteShown, ...]
-    history: tuple[ActShown, ...]
+    members: tuple[MemberInfo, ...]
+    institutions: tuple[InstitutionInfo, ...]
+    pending: tuple[PendingVoteInfo, ...]
+    history: tuple[GovernanceActInfo, ...]
 
 
-def membership_of(view: View) -> Membership:
+def read_membership(view: StoreReader) -> Membership:
     """Read the members, institutions, pending votes and governance history that this node knows."""
-    register = stored_register(view.connection, view.network)
+    register = load_network_state(view.connection, view.network)
     pending = [
-        VoteShown(act=in_words(one.act), voted=tuple(sorted(one.said)), needed=register.needed_for(one.act))
+        PendingVoteInfo(
+            act=describe_act(one.act), voted=tuple(sorted(one.said)), needed=register.needed_for(one.act)
+        )
         for one in register.proposals.open
     ]
     return Membership(
@@ -83,12 +85,14 @@ def membership_of(view: View) -> Membership:
         members=tuple(_member(one, register) for one in register.now.members),
         institutions=tuple(_institution(one, register) for one in register.now.institutions),
         pending=tuple(sorted(pending, key=lambda vote: vote.act)),
-        history=tuple(ActShown.model_validate(row._asdict()) for row in history(view.connection)),
+        history=tuple(
+            GovernanceActInfo.model_validate(row._asdict()) for row in list_governance_acts(view.connection)
+        ),
     )
 
 
-def _member(member: Member, register: Register) -> MemberShown:
-    return MemberShown(
+def _member(member: Member, register: NetworkState) -> MemberInfo:
+    return MemberInfo(
         sp=member.sp,
         key=fingerprint(member.signing_key),
         bic=member.bic,
@@ -96,12 +100,12 @@ def _member(member: Member, register: Register) -> MemberShown:
     )
 
 
-def _institution(institution: Institution, register: Register) -> InstitutionShown:
-    return InstitutionShown(
+def _institution(institution: Institution, register: NetworkState) -> InstitutionInfo:
+    return InstitutionInfo(
         lei=institution.lei,
         name=institution.name,
         role=institution.role.value,
         identity=fingerprint(institution.identity_key),
         next_number=register.next_number(institution.lei),
-        delegations=tuple(DelegationShown(sp=d.sp, until=d.until) for d in institution.delegations),
+        delegations=tuple(DelegationInfo(sp=d.sp, until=d.until) for d in institution.delegations),
     )

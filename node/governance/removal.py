@@ -2,23 +2,23 @@
 
 from collections.abc import Iterator
 
-from node.inspection.view import View
+from node.inspection.store_reader import StoreReader
 from node.network.act import RemoveMember
 from node.network.network_file import Network
 
 BOTH = 2
 
 
-def removes_itself(view: View, act: RemoveMember) -> bool:
+def removes_itself(view: StoreReader, act: RemoveMember) -> bool:
     """Return whether a vote would remove this node's own member. The last member cannot be removed."""
     return act.sp == view.settings.sp and _can_be_removed(view, act.sp)
 
 
-def _can_be_removed(view: View, sp: str) -> bool:
+def _can_be_removed(view: StoreReader, sp: str) -> bool:
     return view.register.is_member(sp) and len(view.register.now.members) > 1
 
 
-def warnings(view: View, act: RemoveMember) -> Iterator[str]:
+def list_removal_warnings(view: StoreReader, act: RemoveMember) -> Iterator[str]:
     """Yield warnings about the effects of removing a member; none if the vote cannot take effect."""
     if not _can_be_removed(view, act.sp):
         return

@@ -10,76 +10,90 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
 
-from adapters.unreadable import unreadable
+from adapters.file_errors import describe_read_error
 from canonical.base import Canonical
 from canonical.encoding import canonical_bytes
 from node.base.private_file import write_private
-from node.base.toml_files import made_of
-from node.keys.identity import Identity, sign_statement
+from node.base.toml_files import validate_model
+from node.keys.identity import InstitutionIdentity, sign_statement
 from node.network.act import (
     ACT_BYTES_MAX,
     ActInvalidError,
     AgreeRules,
     Delegate,
+    DestroyDay,
     InstitutionAct,
-    Joint,
+    InstitutionStatement,
+    JointStatement,
     ReplaceIdentity,
     Revoke,
-    Shred,
-    Statement,
-    TakeBack,
+    WithdrawStatement,
     decode_act,
     encode_act,
 )
 from node.network.network_file import Network
 from node.rules.document import RulesDocument
-from node.sealing.document import OPENING_BYTES_MAX, About, Document, Opening, new_document
-from node.setup.cards import Card, SetupError
+from node.sealing.document import (
+    OPENING_BYTES_MAX,
+    DocumentDisclosure,
+    DocumentKind,
+    PrivateDocument,
+    new_document,
+)
+from node.setup.cards import MemberCard, SetupError
 
 SIGNATURE_BYTES = 88  # as base64
 FILE_BYTES_MAX = 16 * 1024 * 1024  # of statements: a list of 20,000 funds takes a quarter of it
 
-Signed = TypeVar("Signed", bound=Statement)
+Signed = TypeVar("Signed", bound=InstitutionStatement)
 Made = TypeVar("Made", bound=Canonical)
 
 
-def delegation_statement(
-    identity: Identity, card: Card, network: Network, number: int, until: datetime.date | None
+def sign_delegation(
+    identity: InstitutionIdentity,
+    card: MemberCard,
+    network: Network,
+    number: int,
+    until: datetime.date | None,
 ) -> Delegate:
     """Sign a statement that lets a card's SP act for the institution, until a day or until revoked.
 
     Raises SetupError if the card requests no delegation from this institution.
     """
-    asked = card.asked_of(identity.lei).model_copy(update={"signature": "", "until": until})
-    return statement_of(Delegate, identity, network, number, delegation=asked)
+    asked = card.requested_delegation(identity.lei).model_copy(update={"signature": "", "until": until})
+    return build_statement(Delegate, identity, network, number, delegation=asked)
 
 
-def revocation(identity: Identity, sp: str, network: Network, number: int) -> Revoke:
+def sign_revocation(identity: InstitutionIdentity, sp: str, network: Network, number: int) -> Revoke:
     """Sign a statement that revokes an SP's right to act for the institution."""
-    return statement_of(Revoke, identity, network, number, sp=sp)
+    return build_statement(Revoke, identity, network, number, sp=sp)
 
 
-def new_identity(identity: Identity, successor: Identity, network: Network, number: int) -> ReplaceIdentity:
+def sign_identity_change(
+    identity: InstitutionIdentity, successor: InstitutionIdentity, network: Network, number: int
+) -> ReplaceIdentity:
     """Sign a statement that replaces the identity key. Raises SetupError for another LEI or the same key."""
     if successor.lei != identity.lei:
         raise SetupError(
             f"the new identity belongs to {successor.lei}, the old one to {identity.lei}: give two of the "
             "same institution"
         )
-    said = statement_of(ReplaceIdentity, identity, network, number, identity_key=successor.public_text)
+    said = build_statement(ReplaceIdentity, identity, network, number, identity_key=successor.public_text)
     if successor.public_text == identity.public_text:
         raise SetupError("both are the same identity: make a new one with `yakujo identity`")
     return said
 
 
-def destruction(identity: Identity, day: datetime.date, network: Network, number: int) -> Shred:
+def sign_day_destruction(
+    identity: InstitutionIdentity, day: datetime.date, network: Network, number: int
+) -> DestroyDay:
     """Sign a statement that has the institution's nodes destroy the keys of a business day."""
-    return statement_of(Shred, identity, network, number, day=day)
+    return build_statement(DestroyDay, identity, network, number, day=day)
 
 
-def rules_agreement(
-    identity: Identity, rules: RulesDocument, network: Network, number: int
-) -> tuple[AgreeRules, Document]:
+def sign_rules_agreement(
+    identity: InstitutionIdentity, rules: RulesDocument, network: Network, number: int
+) -> tuple[AgreeRules, PrivateDocument]:
     """Sign the institution's agreement to matching rules, and return it with the document that it names.
 
     Raises SetupError.
@@ -89,8 +103,10 @@ def rules_agreement(
             f"{identity.lei} is not a party to these rules: the parties are {rules.broker} and "
             f"{rules.investor}"
         )
-    document = document_of(network, rules.broker, rules.investor, About.RULES, canonical_bytes(rules))
-    said = statement_of(
+    document = build_document(
+        network, rules.broker, rules.investor, DocumentKind.RULES, canonical_bytes(rules)
+    )
+    said = build_statement(
         AgreeRules,
         identity,
         network,
@@ -104,7 +120,9 @@ def rules_agreement(
     return said, document
 
 
-def document_of(network: Network, broker: str, investor: str, about: About, text: bytes) -> Document:
+def build_document(
+    network: Network, broker: str, investor: str, about: DocumentKind, text: bytes
+) -> PrivateDocument:
     """Create a document between two institutions. Raises SetupError if it is empty or too large."""
     try:
         return new_document(network.id, broker, investor, about, text)
@@ -112,25 +130,27 @@ def document_of(network: Network, broker: str, investor: str, about: About, text
         raise SetupError(str(error)) from error
 
 
-def write_opening(path: Path, document: Document) -> None:
+def write_opening(path: Path, document: PrivateDocument) -> None:
     """Write a document with its key, for this user alone. Raises SetupError where there is a file already."""
     if path.exists():
         raise SetupError(f"{path} exists and is not overwritten: name another file with --output")
-    write_private(path, Opening.of(document).to_bytes())
+    write_private(path, DocumentDisclosure.of(document).to_bytes())
 
 
-def read_opening(path: Path, network: bytes) -> Document:
+def read_opening(path: Path, network: bytes) -> PrivateDocument:
     """Read a document and its key from a file. network: the network's id. Raises SetupError."""
     try:
         with path.open("rb") as file:
-            return Opening.from_bytes(file.read(OPENING_BYTES_MAX + 1)).document(network)
+            return DocumentDisclosure.from_bytes(file.read(OPENING_BYTES_MAX + 1)).document(network)
     except OSError as error:
-        raise SetupError(unreadable(path, error)) from error
+        raise SetupError(describe_read_error(path, error)) from error
     except ValueError as error:
         raise SetupError(f"{path} is not a document written by `yakujo propose`: {error}") from error
 
 
-def as_said_by(identity: Identity, act: Joint, network: Network, number: int) -> InstitutionAct:
+def countersign(
+    identity: InstitutionIdentity, act: JointStatement, network: Network, number: int
+) -> InstitutionAct:
     """Sign the counterparty's joint statement as this institution. Raises SetupError if not a party."""
     if identity.lei not in (act.broker, act.investor):
         raise SetupError(
@@ -141,9 +161,11 @@ def as_said_by(identity: Identity, act: Joint, network: Network, number: int) ->
     return signed
 
 
-def taking_back(identity: Identity, proposal: str, network: Network, number: int) -> TakeBack:
+def sign_withdrawal(
+    identity: InstitutionIdentity, proposal: str, network: Network, number: int
+) -> WithdrawStatement:
     """Sign a statement that withdraws a proposal which the counterparty has not yet approved."""
-    return statement_of(TakeBack, identity, network, number, proposal=proposal)
+    return build_statement(WithdrawStatement, identity, network, number, proposal=proposal)
 
 
 def write_statements(path: Path, statements: Sequence[InstitutionAct]) -> None:
@@ -162,7 +184,7 @@ def read_statements(path: Path) -> list[InstitutionAct]:
         with path.open("rb") as file:
             raw = file.read(FILE_BYTES_MAX)
     except OSError as error:
-        raise SetupError(unreadable(path, error)) from error
+        raise SetupError(describe_read_error(path, error)) from error
     return [_statement(path, line) for line in raw.removesuffix(b"\n").split(b"\n")]
 
 
@@ -174,7 +196,7 @@ def _statement(path: Path, line: bytes) -> InstitutionAct:
             str(error) if _is_act(line) else "name the file that `yakujo delegate` or a similar command wrote"
         )
         raise SetupError(f"{path} is not an institution's statement: {words}") from error
-    if not isinstance(act, Statement):
+    if not isinstance(act, InstitutionStatement):
         raise SetupError(f"{path} is a vote for members: they vote with `yakujo admit` and similar commands")
     return act
 
@@ -187,40 +209,40 @@ def _is_act(line: bytes) -> bool:
         return False
 
 
-def statement_of(
-    kind: type[Signed], identity: Identity, network: Network, number: int, **fields: object
+def build_statement(
+    kind: type[Signed], identity: InstitutionIdentity, network: Network, number: int, **fields: object
 ) -> Signed:
     """Build and sign an institution's statement with these fields. Raises SetupError if invalid."""
     given = {"institution": identity.lei, "number": number, **fields}
-    return signed_by(identity, network, act_of(kind, given))
+    return add_signature(identity, network, validate_act(kind, given))
 
 
-def act_of(model: type[Made], given: Mapping[str, Any], place: str = "") -> Made:
+def validate_act(model: type[Made], given: Mapping[str, Any], place: str = "") -> Made:
     """Build a governance act from operator input, checking its fields and size before it is signed.
 
     place: a prefix for errors, such as "FILE: ". Raises SetupError.
     """
-    made = made_of(model, given, SetupError, place)
-    refuse_too_large(made, place)
+    made = validate_model(model, given, SetupError, place)
+    check_act_size(made, place)
     return made
 
 
-def refuse_too_large(act: Canonical, place: str = "") -> None:
+def check_act_size(act: Canonical, place: str = "") -> None:
     """Raise SetupError where an act is larger than an entry of the ledger may be. place: "FILE: "."""
-    if (size := size_of(act)) > ACT_BYTES_MAX:
+    if (size := act_size(act)) > ACT_BYTES_MAX:
         text = f"this takes {size:,} bytes on the ledger, and the limit is {ACT_BYTES_MAX:,}"
         raise SetupError(f"{place}{text}: split it into {size // ACT_BYTES_MAX + 1} parts")
 
 
-def size_of(act: Canonical) -> int:
+def act_size(act: Canonical) -> int:
     """Return an act's size on the ledger in bytes, allowing for a signature."""
     return len(canonical_bytes(act)) + SIGNATURE_BYTES
 
 
-def signed_by(identity: Identity, network: Network, said: Signed) -> Signed:
+def add_signature(identity: InstitutionIdentity, network: Network, said: Signed) -> Signed:
     """Return a copy of a statement, signed with the institution's identity key."""
     return said.model_copy(update=_signature(said, identity, network))
 
 
-def _signature(said: Statement, identity: Identity, network: Network) -> dict[str, str]:
-    return {"signature": sign_statement(identity.signing, said.signed(network.id.hex()))}
+def _signature(said: InstitutionStatement, identity: InstitutionIdentity, network: Network) -> dict[str, str]:
+    return {"signature": sign_statement(identity.signing, said.bytes_to_sign(network.id.hex()))}

@@ -1,9 +1,9 @@
 """The nats-server's watchdog, which keeps a damaged copy of the ledger from being served.
 
-own_server           the watchdog of the nats-server that this node runs
-admission            checks of that server's store and peers before each start
-look, block_files    checks while the server runs
-external_server      the watchdog of an externally managed nats-server
-disk                 free space checks that pause client input
-state                the watchdog's state for `yakujo status`
+own_server                     the watchdog of the nats-server that this node runs
+start_check                    checks of that server's store and peers before each start
+server_snapshot, block_files   checks while the server runs
+external_server                the watchdog of an externally managed nats-server
+disk                           free space checks that pause client input
+state                          the watchdog's state for `yakujo status`
 """

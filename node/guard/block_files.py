@@ -17,14 +17,14 @@ from node.base.private_file import write_private
 CHUNK_BYTES = 1024 * 1024
 
 
-class Sweep:
+class BlockFileScan:
     """A scan that hashes the block files in `blocks`, one per step. file: where the digests are stored."""
 
     def __init__(self, blocks: Path, file: Path) -> None:
         self._blocks = blocks
         self._file = file
         self._left: list[Path] = []
-        self._digests = _kept(file)
+        self._digests = _load_digests(file)
 
     @property
     def done(self) -> bool:
@@ -38,7 +38,7 @@ class Sweep:
         names = {path.name for path in self._left}
         self._digests = {name: digest for name, digest in self._digests.items() if name in names}
 
-    def forget(self) -> None:
+    def reset(self) -> None:
         """Discard the stored digests, because the block files have been replaced."""
         self._left, self._digests = [], {}
         with suppress(OSError):
@@ -77,7 +77,7 @@ def _drop_cached(descriptor: int) -> None:
         os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def _kept(file: Path) -> dict[str, str]:
+def _load_digests(file: Path) -> dict[str, str]:
     """Load the digests from `file`; none if it is unusable, as the next scan recomputes them."""
     with suppress(OSError, ValueError):
         kept = json.loads(file.read_bytes())

@@ -13,11 +13,11 @@ from pathlib import Path
 from typing import Any
 
 from node.base.private_file import write_private
-from node.guard.server_files import ServerStore
-from node.nats.config import ServerSettings, examining_config
-from node.nats.health import Copy, copy_in, is_off, names_corruption
-from node.nats.monitoring import monitored
-from node.nats.process import NatsProcess, ServerStartError, usable_binary
+from node.guard.server_files import NatsStoreFiles
+from node.nats.config import NatsServerSettings, render_isolated_config
+from node.nats.health import StreamCopy, find_stream_copy, is_jetstream_off, mentions_corruption
+from node.nats.monitoring import fetch_monitoring
+from node.nats.process import NatsProcess, ServerStartError, find_nats_binary
 
 START_SECONDS = 120.0
 READ_BYTES_PER_SECOND = 20_000_000  # of a slow disk; a slower one is reported
@@ -25,24 +25,24 @@ _LOG_STAMP = re.compile(r"^\[\d+\] \S+ \S+ \[\w+\] ")  # process, date, time, le
 
 
 @dataclass(frozen=True, slots=True)
-class Examination:
+class StoreExamination:
     """The result of verifying a nats-server's store.
 
     copy: the stream, if any. corrupt: why it did not start.
     """
 
-    copy: Copy | None
+    copy: StreamCopy | None
     corrupt: str | None = None
 
 
-async def examined(settings: ServerSettings, store: ServerStore) -> Examination:
+async def examine_store(settings: NatsServerSettings, store: NatsStoreFiles) -> StoreExamination:
     """Run the nats-server in isolation so that it verifies its whole store, and return the result.
 
-    Raises ServerError if it fails to start for a reason other than damage, and OSError if it does not
+    Raises NatsServerError if it fails to start for a reason other than damage, and OSError if it does not
     respond.
     """
     process = await _prepared(settings)
-    store.forget_index()
+    store.delete_index()
     seconds = START_SECONDS + store.size() / READ_BYTES_PER_SECOND
     found: dict[str, str] = {}
 
@@ -52,35 +52,35 @@ async def examined(settings: ServerSettings, store: ServerStore) -> Examination:
     try:
         await process.start(ready, seconds)
         url = found["monitoring"]
-        jetstream = await monitored(url, "/jsz?accounts=true&streams=true&config=true")
+        jetstream = await fetch_monitoring(url, "/jsz?accounts=true&streams=true&config=true")
     except ServerStartError:
         last = process.last_log_line()
-        if process.pid is None and names_corruption(last):
-            return Examination(None, _LOG_STAMP.sub("", last))
+        if process.pid is None and mentions_corruption(last):
+            return StoreExamination(None, _LOG_STAMP.sub("", last))
         raise
     finally:
         await process.stop()
     return _examination(jetstream, store.stream)
 
 
-async def end_examination(settings: ServerSettings) -> None:
+async def stop_orphan_examiner(settings: NatsServerSettings) -> None:
     """Stop a nats-server that was left verifying the store when its daemon was killed."""
-    await NatsProcess(Path(), _config_file(settings)).end_orphan()
+    await NatsProcess(Path(), _config_file(settings)).stop_orphan()
 
 
-def _config_file(settings: ServerSettings) -> Path:
+def _config_file(settings: NatsServerSettings) -> Path:
     return settings.directory / "examining.conf"
 
 
-async def _prepared(settings: ServerSettings) -> NatsProcess:
+async def _prepared(settings: NatsServerSettings) -> NatsProcess:
     """The server's process, not yet started, with a log of its own that is empty."""
     config = _config_file(settings)
     config.with_suffix(".log").unlink(missing_ok=True)
-    write_private(config, examining_config(settings, secrets.token_hex(32)).encode())
-    return NatsProcess(await usable_binary(settings), config)
+    write_private(config, render_isolated_config(settings, secrets.token_hex(32)).encode())
+    return NatsProcess(await find_nats_binary(settings), config)
 
 
-def _examination(jetstream: Mapping[str, Any], stream: str) -> Examination:
-    if is_off(jetstream):
+def _examination(jetstream: Mapping[str, Any], stream: str) -> StoreExamination:
+    if is_jetstream_off(jetstream):
         raise ServerStartError("JetStream has switched itself off while its store was examined")
-    return Examination(copy_in(jetstream, stream))
+    return StoreExamination(find_stream_copy(jetstream, stream))

@@ -11,12 +11,12 @@ from typing import NoReturn
 
 import structlog
 
-from node.guard.admission import REBUILD, LedgerDamagedError
 from node.guard.disk import DiskWatch
-from node.guard.look import Look, looked
-from node.guard.own_server import GuardSettings
-from node.guard.state import Condition, Duration, GuardState, Report
-from node.nats.stream_settings import lost
+from node.guard.own_server import WatchdogSettings
+from node.guard.server_snapshot import ServerSnapshot, poll_server
+from node.guard.start_check import REBUILD, LedgerDamagedError
+from node.guard.state import ProblemTimer, ServerCondition, WatchdogReport, WatchdogState
+from node.nats.stream_settings import describe_lost_stream
 
 TICK_SECONDS = 1.0
 LOOK_SECONDS = 10.0
@@ -30,7 +30,7 @@ def _ignored(_: bool) -> None:  # noqa: FBT001 - the form of the callback
     """Ignore disk state changes; the default callback."""
 
 
-class ExternalGuard:
+class ExternalWatchdog:
     """The watchdog of a nats-server that the node does not run itself.
 
     monitoring: its URL, if any. fence_command: the argument list that stops the server, run without a shell.
@@ -41,7 +41,7 @@ class ExternalGuard:
     def __init__(
         self,
         monitoring: str | None,
-        settings: GuardSettings,
+        settings: WatchdogSettings,
         *,
         fence_command: Sequence[str] = (),
         accepting: Callable[[bool], None] = _ignored,
@@ -51,12 +51,12 @@ class ExternalGuard:
         self._settings = settings
         self._command = tuple(fence_command)
         self._is_gone = is_gone
-        self._report = Report()
+        self._report = WatchdogReport()
         self._disk = DiskWatch((settings.folder,), settings.disk, accepting, self._report)
-        self._ill = Duration()
+        self._ill = ProblemTimer()
 
     @property
-    def state(self) -> GuardState:
+    def state(self) -> WatchdogState:
         """The watchdog's current state."""
         return self._report.state
 
@@ -65,66 +65,66 @@ class ExternalGuard:
 
         A server that does not respond yet is left to the connection's own retries.
         """
-        self._disk.look()
+        self._disk.poll()
         if self._monitoring is None:
             text = "no monitoring URL is set, so this node cannot check that the server's copy is complete"
-            self._report.say(Condition.NEEDS_A_PERSON, text)
+            self._report.say(ServerCondition.NEEDS_A_PERSON, text)
             return
-        await self._look(self._monitoring, asyncio.get_running_loop().time())
+        await self._poll(self._monitoring, asyncio.get_running_loop().time())
 
     async def run(self) -> NoReturn:
         """Poll the server until cancelled. Raises LedgerDamagedError if an operator must intervene."""
         loop = asyncio.get_running_loop()
         next_look = loop.time()
         while True:
-            self._disk.look()
+            self._disk.poll()
             if self._monitoring is not None and loop.time() >= next_look:
-                await self._look(self._monitoring, loop.time())
+                await self._poll(self._monitoring, loop.time())
                 next_look = loop.time() + LOOK_SECONDS
             await asyncio.sleep(TICK_SECONDS)
 
-    async def _look(self, monitoring: str, now: float) -> None:
+    async def _poll(self, monitoring: str, now: float) -> None:
         try:
-            look = await looked(monitoring, self._settings.stream, self._settings.replicas)
+            look = await poll_server(monitoring, self._settings.stream, self._settings.replicas)
         except (OSError, ValueError) as error:
-            self._tell_illness(f"its monitoring at {monitoring} does not answer: {error}", now)
+            self._report_unhealthy(f"its monitoring at {monitoring} does not answer: {error}", now)
             return
         self._report.looks += 1
         self._report.sequence = look.copy.last if look.copy is not None else None
         if look.store_folder and (store := Path(look.store_folder)).is_dir():  # it is on this machine
             self._disk.also(store)
         if (cut := look.cut(self._settings.stream)) is not None:
-            self._report.say(Condition.NEEDS_A_PERSON, cut)
+            self._report.say(ServerCondition.NEEDS_A_PERSON, cut)
         elif (damaged := look.damage or look.corruption) is not None:
             await self._fence(damaged, look)
         elif look.off:
             text = "JetStream is off, as after a full disk: make room, and restart the server"
-            self._report.say(Condition.NEEDS_A_PERSON, text)
+            self._report.say(ServerCondition.NEEDS_A_PERSON, text)
         elif self._is_gone():
-            self._tell_illness(lost(self._settings.stream), now)
+            self._report_unhealthy(describe_lost_stream(self._settings.stream), now)
         elif look.findings:
-            self._report.say(Condition.NEEDS_A_PERSON, "; ".join(map(str, look.findings)))
+            self._report.say(ServerCondition.NEEDS_A_PERSON, "; ".join(map(str, look.findings)))
         elif look.illness is not None:
-            self._tell_illness(f"it is not well: {look.illness}", now)
+            self._report_unhealthy(f"it is not well: {look.illness}", now)
         else:
             self._ill.seconds(None, now)
             held = f"{look.copy.last} blocks, none missing" if look.copy is not None else "no copy here"
-            self._report.say(Condition.WELL, held)
+            self._report.say(ServerCondition.WELL, held)
 
-    def _tell_illness(self, text: str, now: float) -> None:
+    def _report_unhealthy(self, text: str, now: float) -> None:
         """Escalate a health problem only after ILL_SECONDS, as it may pass by itself."""
         if self._ill.seconds("ill", now) >= ILL_SECONDS:
-            self._report.say(Condition.NEEDS_A_PERSON, text)
+            self._report.say(ServerCondition.NEEDS_A_PERSON, text)
 
-    async def _fence(self, damaged: str, look: Look) -> NoReturn:
+    async def _fence(self, damaged: str, look: ServerSnapshot) -> NoReturn:
         """Have the server stopped, and end the node with what a person must do."""
-        stopped = bool(self._command) and await self._ordered(self._command)
+        stopped = bool(self._command) and await self._run_command(self._command)
         self._report.fenced += int(stopped)
-        text = steps(damaged, look, self._settings, stopped=stopped)
-        self._report.say(Condition.NEEDS_A_PERSON, text)
+        text = format_recovery_steps(damaged, look, self._settings, stopped=stopped)
+        self._report.say(ServerCondition.NEEDS_A_PERSON, text)
         raise LedgerDamagedError(text)
 
-    async def _ordered(self, command: Sequence[str]) -> bool:
+    async def _run_command(self, command: Sequence[str]) -> bool:
         """Run the operator's command, and return whether it succeeded."""
         try:
             process = await asyncio.create_subprocess_exec(*command, stdin=asyncio.subprocess.DEVNULL)
@@ -142,7 +142,9 @@ class ExternalGuard:
         return code == 0
 
 
-def steps(damaged: str, look: Look, settings: GuardSettings, *, stopped: bool) -> str:
+def format_recovery_steps(
+    damaged: str, look: ServerSnapshot, settings: WatchdogSettings, *, stopped: bool
+) -> str:
     """Return step-by-step instructions for an operator to repair a damaged external nats-server."""
     head = f"the nats-server's copy of the ledger is damaged: {damaged}. "
     done = "It has been stopped by the fence command. " if stopped else "Stop that nats-server now. "

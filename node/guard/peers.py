@@ -17,10 +17,10 @@ import nats.errors
 from nats.aio.client import Client
 
 from node.base.private_file import write_private
-from node.nats.config import USER, ServerSettings, asking_config
+from node.nats.config import USER, NatsServerSettings, render_probe_config
 from node.nats.health import FIRST_SEQUENCE
-from node.nats.monitoring import monitored, peer_id
-from node.nats.process import NatsProcess, usable_binary
+from node.nats.monitoring import fetch_monitoring, peer_id
+from node.nats.process import NatsProcess, find_nats_binary
 
 START_SECONDS = 20.0
 ASK_SECONDS = 10.0
@@ -28,7 +28,7 @@ REQUEST_SECONDS = 1.0
 
 
 @dataclass(frozen=True, slots=True)
-class Others:
+class PeerServers:
     """The other members' nats-servers, as the stream's leader sees them.
 
     connected: the reachable ones. leader: None if there is none. holders: those with the whole stream,
@@ -44,7 +44,9 @@ class Others:
     serves: bool = True
 
 
-def obstacle(others: Others, *, members: Iterable[str], replicas: int, archived: int) -> str | None:
+def find_resync_obstacle(
+    others: PeerServers, *, members: Iterable[str], replicas: int, archived: int
+) -> str | None:
     """Return why this node's server may not restart with an empty store yet; None if that is safe.
 
     A majority of all replicas must be complete peers, so that an empty server can neither be elected nor
@@ -65,14 +67,14 @@ def obstacle(others: Others, *, members: Iterable[str], replicas: int, archived:
     return None
 
 
-def others_in(info: Mapping[str, Any], connected: Iterable[str], own: str) -> Others:
+def parse_peers(info: Mapping[str, Any], connected: Iterable[str], own: str) -> PeerServers:
     """Parse the peers' state from a STREAM.INFO response. own: the name of this node's server."""
     cluster = info.get("cluster") or {}
     leader = str(cluster.get("leader") or "") or None
     peers = cluster.get("replicas") or ()
     current = [str(peer.get("name")) for peer in peers if peer.get("current") and not peer.get("offline")]
     state = info.get("state") or {}
-    return Others(
+    return PeerServers(
         connected=tuple(sorted(set(connected))),
         leader=None if leader == own else leader,
         holders=tuple(sorted({name for name in (leader, *current) if name and name != own})),
@@ -83,13 +85,13 @@ def others_in(info: Mapping[str, Any], connected: Iterable[str], own: str) -> Ot
     )
 
 
-async def asked(settings: ServerSettings, stream: str) -> Others:
-    """Join the cluster briefly and return the peers' state. Raises ServerError or OSError."""
+async def query_peers(settings: NatsServerSettings, stream: str) -> PeerServers:
+    """Join the cluster briefly and return the peers' state. Raises NatsServerError or OSError."""
     password = secrets.token_hex(32)
     config = _config_file(settings)
     config.with_suffix(".log").unlink(missing_ok=True)
-    write_private(config, asking_config(settings, password).encode())
-    process = NatsProcess(await usable_binary(settings), config)
+    write_private(config, render_probe_config(settings, password).encode())
+    process = NatsProcess(await find_nats_binary(settings), config)
     found: dict[str, str] = {}
 
     async def ready() -> None:
@@ -98,19 +100,19 @@ async def asked(settings: ServerSettings, stream: str) -> Others:
     try:
         await process.start(ready, START_SECONDS)
         info = await _stream_info(found["nats"], password, stream)
-        routes = await monitored(found["monitoring"], "/routez")
+        routes = await fetch_monitoring(found["monitoring"], "/routez")
     finally:
         await process.stop()
     names = (str(route.get("remote_name")) for route in routes.get("routes") or ())
-    return others_in(info, names, settings.name)
+    return parse_peers(info, names, settings.name)
 
 
-async def end_asking(settings: ServerSettings) -> None:
+async def stop_orphan_probe(settings: NatsServerSettings) -> None:
     """Stop a temporary nats-server that was left querying the peers when its daemon was killed."""
-    await NatsProcess(Path(), _config_file(settings)).end_orphan()
+    await NatsProcess(Path(), _config_file(settings)).stop_orphan()
 
 
-def _config_file(settings: ServerSettings) -> Path:
+def _config_file(settings: NatsServerSettings) -> Path:
     return settings.directory / "asking.conf"
 
 
@@ -119,7 +121,7 @@ async def _stream_info(url: str, password: str, stream: str) -> dict[str, Any]:
     client = Client()
     try:
         async with asyncio.timeout(ASK_SECONDS):
-            await client.connect(url, user=USER, password=password, error_cb=_unheard)
+            await client.connect(url, user=USER, password=password, error_cb=_ignore_error)
             while True:
                 with suppress(nats.errors.Error):
                     answer = await client.request(f"$JS.API.STREAM.INFO.{stream}", timeout=REQUEST_SECONDS)
@@ -133,6 +135,6 @@ async def _stream_info(url: str, password: str, stream: str) -> dict[str, Any]:
         await client.close()
 
 
-async def _unheard(error: Exception) -> None:
+async def _ignore_error(error: Exception) -> None:
     """Ignore errors of the short-lived connection: they show as a missing response."""
     del error

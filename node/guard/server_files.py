@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
-from adapters.durable_files import sync
+from adapters.durable_files import sync_folder
 
 ASIDES_KEPT = 2
 
@@ -23,7 +23,7 @@ def _now() -> datetime:
 
 
 @dataclass(frozen=True, slots=True)
-class ServerStore:
+class NatsStoreFiles:
     """The JetStream files under a nats-server's `directory`. stream: the ledger's. clock: names asides."""
 
     directory: Path
@@ -49,7 +49,7 @@ class ServerStore:
         """Return the total size of the store's files in bytes."""
         return sum(path.stat().st_size for path in self.root.rglob("*") if path.is_file())
 
-    def forget_index(self) -> None:
+    def delete_index(self) -> None:
         """Delete the stream's index, so that the server verifies every block at its next start."""
         (self.blocks / "index.db").unlink(missing_ok=True)
 
@@ -76,7 +76,7 @@ class ServerStore:
         target.mkdir(mode=0o700)
         moved = folder.rename(target / folder.name)
         for changed in (target, target.parent, folder.parent):
-            sync(changed)
+            sync_folder(changed)
         return moved
 
     def drop_old_asides(self, keep: int = ASIDES_KEPT) -> None:

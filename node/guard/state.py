@@ -10,7 +10,7 @@ from pydantic import BaseModel, ConfigDict
 log = structlog.get_logger(__name__)
 
 
-class Condition(StrEnum):
+class ServerCondition(StrEnum):
     """The nats-server's condition according to its watchdog.
 
     CHECKING: being verified, or just started. FENCED: kept stopped because it is damaged. RESYNCHRONISING:
@@ -25,10 +25,10 @@ class Condition(StrEnum):
     NEEDS_A_PERSON = "needs a person"
 
 
-GRAVE = {Condition.FENCED, Condition.NEEDS_A_PERSON, Condition.DISK_LOW}
+GRAVE = {ServerCondition.FENCED, ServerCondition.NEEDS_A_PERSON, ServerCondition.DISK_LOW}
 
 
-class GuardState(BaseModel):
+class WatchdogState(BaseModel):
     """A snapshot of the nats-server watchdog's state. word: the condition. text: its cause and remedy.
 
     since, written: when this state began and was last checked, in seconds since 1970. looks: the number of
@@ -39,7 +39,7 @@ class GuardState(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="ignore")
 
-    word: Condition
+    word: ServerCondition
     text: str
     since: float
     written: float
@@ -53,12 +53,12 @@ class GuardState(BaseModel):
     used_percent: int | None = None
 
 
-class Report:
+class WatchdogReport:
     """The watchdog's mutable record of conditions and counters, from which `state` is built."""
 
     def __init__(self, clock: Callable[[], float] = time.time) -> None:
         self._clock = clock
-        self._word, self._text = Condition.CHECKING, "not looked at yet"
+        self._word, self._text = ServerCondition.CHECKING, "not looked at yet"
         self._since = clock()
         self._low: str | None = None
         self.looks = self.fenced = self.resynchronised = self.restarted = 0
@@ -68,17 +68,17 @@ class Report:
         self.used_percent: int | None = None
 
     @property
-    def word(self) -> Condition:
+    def word(self) -> ServerCondition:
         """The server's own condition, regardless of disk space."""
         return self._word
 
     @property
-    def state(self) -> GuardState:
+    def state(self) -> WatchdogState:
         """An immutable snapshot. It shows a low disk unless the server's condition is more serious."""
         word, text = self._word, self._text
-        if self._low is not None and word in {Condition.WELL, Condition.CHECKING}:
-            word, text = Condition.DISK_LOW, self._low
-        return GuardState(
+        if self._low is not None and word in {ServerCondition.WELL, ServerCondition.CHECKING}:
+            word, text = ServerCondition.DISK_LOW, self._low
+        return WatchdogState(
             word=word,
             text=text,
             since=self._since,
@@ -93,7 +93,7 @@ class Report:
             used_percent=self.used_percent,
         )
 
-    def say(self, word: Condition, text: str) -> None:
+    def say(self, word: ServerCondition, text: str) -> None:
         """Set the server's condition and its explanation, and log any change."""
         shown = self.state.word
         changed = word is not self._word
@@ -104,7 +104,7 @@ class Report:
             tell = log.error if word in GRAVE else log.info
             tell("watchdog of this node's nats-server", state=word.value, text=text)
 
-    def disk(self, low: str | None) -> None:
+    def set_disk_low(self, low: str | None) -> None:
         """Record why the disk is low, or None if it is not, and log any change."""
         shown, was = self.state.word, self._low
         self._low = low
@@ -113,12 +113,12 @@ class Report:
             tell = log.info if low is None else log.error
             tell("watchdog of the disk", text=low or "there is room again: messages are accepted")
 
-    def _note(self, shown: Condition) -> None:
+    def _note(self, shown: ServerCondition) -> None:
         if self.state.word is not shown:
             self._since = self._clock()
 
 
-class Duration:
+class ProblemTimer:
     """A timer of how long the same problem has been seen in consecutive polls."""
 
     def __init__(self) -> None:

@@ -7,18 +7,18 @@ node's last block of an earlier day.
 import sqlite3
 
 from node.store import delivery_table
-from node.store.store import drop_setting, keep_setting, setting
+from node.store.store import drop_setting, read_setting, save_setting
 
 _TOLD = "told before"  # a setting: the last delivery that a predecessor has certainly made
 
 
-def told_by_now(connection: sqlite3.Connection) -> None:
+def mark_delivered_so_far(connection: sqlite3.Connection) -> None:
     """Record that the lost node made all deliveries so far, as its block of an earlier day proves."""
-    keep_setting(connection, _TOLD, str(delivery_table.last_number(connection)))
+    save_setting(connection, _TOLD, str(delivery_table.last_number(connection)))
 
 
-def tell_the_rest(connection: sqlite3.Connection) -> None:
+def release_unconfirmed_deliveries(connection: sqlite3.Connection) -> None:
     """Queue the replayed deliveries that clients may not have received before the restore."""
-    delivery_table.release_restored(connection, int(setting(connection, _TOLD) or 0))
+    delivery_table.release_restored(connection, int(read_setting(connection, _TOLD) or 0))
     drop_setting(connection, _TOLD)
-    keep_setting(connection, delivery_table.REPEATED_UPTO, str(delivery_table.last_number(connection)))
+    save_setting(connection, delivery_table.REPEATED_UPTO, str(delivery_table.last_number(connection)))

@@ -10,60 +10,60 @@ from adapters.mapping.paths import Tree
 from canonical.message import Message
 from canonical.submission import Submission
 from canonical.trade import BlockFigures
-from node.history.on_its_way import waiting_with
-from node.store import said_table
+from node.history.pending_submissions import find_pending_by_name
+from node.store import decrypted_table
 
 _LISTS = ("allocations", "funds")
 
 
-def said_with(
+def find_submissions(
     connection: sqlite3.Connection, reference: str, sender: str, like: Message | None = None
 ) -> Iterator[tuple[Message, ...]]:
     """Yield the messages of each submission by `sender` that uses a reference, newest first.
 
     like: only those between this message's broker and investor; references may recur with other parties.
     """
-    yield from said_on_its_way(connection, reference, sender, like)
-    yield from said_on_ledger(connection, reference, sender, like)
+    yield from find_pending_submissions(connection, reference, sender, like)
+    yield from find_ledger_submissions(connection, reference, sender, like)
 
 
-def said_on_its_way(
+def find_pending_submissions(
     connection: sqlite3.Connection, reference: str, sender: str, like: Message | None = None
 ) -> Iterator[tuple[Message, ...]]:
     """Yield the submissions in the outbox that use or refer to a reference, newest first."""
-    yield from _between(like, waiting_with(connection, sender, reference))
+    yield from _between(like, find_pending_by_name(connection, sender, reference))
 
 
-def said_on_ledger(
+def find_ledger_submissions(
     connection: sqlite3.Connection, reference: str, sender: str, like: Message | None = None
 ) -> Iterator[tuple[Message, ...]]:
     """Yield the submissions on the ledger that use a reference, newest first."""
-    found = said_table.submissions_with(connection, reference, sender)
+    found = decrypted_table.submissions_with(connection, reference, sender)
     yield from _between(like, (one.messages for one in found))
 
 
-def waits_as(connection: sqlite3.Connection, reference: str, sender: str) -> Iterator[Message]:
+def find_pending_messages(connection: sqlite3.Connection, reference: str, sender: str) -> Iterator[Message]:
     """Yield an institution's messages in the outbox whose own reference is `reference`."""
-    waiting = waiting_with(connection, sender, reference)
+    waiting = find_pending_by_name(connection, sender, reference)
     return (message for messages in waiting for message in messages if message.reference == reference)
 
 
 def _between(like: Message | None, said: Iterable[tuple[Message, ...]]) -> Iterator[tuple[Message, ...]]:
     for messages in said:
-        if like is None or has_same_sides(like, messages[0]):
+        if like is None or has_same_parties(like, messages[0]):
             yield messages
 
 
-def has_same_sides(one: Message, other: Message) -> bool:
+def has_same_parties(one: Message, other: Message) -> bool:
     """Whether two messages are between the same broker and investor."""
     return (one.broker.lei, one.investor.lei) == (other.broker.lei, other.investor.lei)
 
 
-def renamed(connection: sqlite3.Connection, submission: Submission) -> Submission:
+def with_unused_reference(connection: sqlite3.Connection, submission: Submission) -> Submission:
     """Return the submission with a suffix (-2, -3, ...) if its reference was used for other funds."""
     name = submission.messages[0].reference
     for number in count(2):
-        before = said_with(connection, name, submission.sender)
+        before = find_submissions(connection, name, submission.sender)
         same = next((messages for messages in before if messages[0].reference == name), None)
         if same is None or has_funds(same, submission.messages):
             break

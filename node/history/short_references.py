@@ -3,24 +3,24 @@
 import sqlite3
 from collections.abc import Iterator, Mapping
 
-from adapters.mapping.short_references import CHARACTERS, in_full, is_alias_of, stands_for
+from adapters.mapping.short_references import CHARACTERS, expand_alias, is_alias_of, parse_alias
 from canonical.message import Message
 from canonical.submission import Submission
-from node.store.store import each
+from node.store.store import fetch_all
 
 _NAMING = ("replaces", "cancels", "answers", "about")
 _BETWEEN = "sender FROM reference WHERE ? IN (sender, counterparty) AND"
 
 
-def meant_by(
+def resolve_alias(
     connection: sqlite3.Connection, alias: str, query: str, institution: str
 ) -> Iterator[tuple[str, str]]:
     """Yield each reference that `alias` may mean, with the column of `query`: "sender FROM ... AND"."""
     for reference, other in _stored(connection, alias, f"reference, {query}", institution):
-        yield in_full(alias, reference), other
+        yield expand_alias(alias, reference), other
 
 
-def messages_called(connection: sqlite3.Connection, alias: str) -> list[str]:
+def find_aliased_references(connection: sqlite3.Connection, alias: str) -> list[str]:
     """Return the message references, of any institution, that `alias` or a part of it may stand for."""
     return [reference for (reference,) in _stored(connection, alias, "reference FROM reference WHERE")]
 
@@ -28,10 +28,10 @@ def messages_called(connection: sqlite3.Connection, alias: str) -> list[str]:
 def _stored(
     connection: sqlite3.Connection, alias: str, query: str, *values: str
 ) -> Iterator[tuple[str, ...]]:
-    found = stands_for(alias)
+    found = parse_alias(alias)
     if found is None:
         return
-    rows = each(
+    rows = fetch_all(
         connection,
         f"SELECT DISTINCT {query} short >= ? AND short < ?",
         *values,
@@ -41,10 +41,10 @@ def _stored(
     yield from (row for row in rows if is_alias_of(alias, row[0]))
 
 
-def with_whole_references(connection: sqlite3.Connection, submission: Submission) -> Submission:
+def expand_aliases(connection: sqlite3.Connection, submission: Submission) -> Submission:
     """Return the submission with aliases of other messages replaced by their full references."""
     named = {name for message in submission.messages for name in _names(message) if len(name) == CHARACTERS}
-    whole = {name: _full(connection, name, submission.sender) for name in named if stands_for(name)}
+    whole = {name: _full(connection, name, submission.sender) for name in named if parse_alias(name)}
     if all(name == full for name, full in whole.items()):
         return submission
     messages = tuple(_renamed(message, whole) for message in submission.messages)
@@ -59,7 +59,7 @@ def _names(message: Message) -> Iterator[str]:
 
 def _full(connection: sqlite3.Connection, alias: str, own: str) -> str:
     """What `alias` stands for, where that is one reference alone; else itself."""
-    found = {full for full, _ in meant_by(connection, alias, _BETWEEN, own)}
+    found = {full for full, _ in resolve_alias(connection, alias, _BETWEEN, own)}
     return found.pop() if len(found) == 1 else alias
 
 

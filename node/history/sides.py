@@ -27,39 +27,41 @@ from canonical.message import ExecutionNotice, Role
 from canonical.result import Source
 
 
-def side(connection: sqlite3.Connection, name: str | None) -> Half | None:
+def load_side(connection: sqlite3.Connection, name: str | None) -> Half | None:
     """Return the side of a trade with this id, or None."""
     kept = _record(connection, half_key(name)) if name is not None else None
     return Half.model_validate_json(kept) if kept is not None else None
 
 
-def change_asked(connection: sqlite3.Connection, *sides: Half) -> Change | None:
+def find_pending_change(connection: sqlite3.Connection, *sides: Half) -> Change | None:
     """Return the change request that awaits consent on the agreed trade with these sides, or None."""
     records = (_record(connection, change_key(each.id)) for each in sides)
     return next((Change.model_validate_json(kept) for kept in records if kept is not None), None)
 
 
-def sides_linked(connection: sqlite3.Connection, between: str, kind: LinkKind, value: str) -> Iterator[Half]:
+def find_linked_sides(
+    connection: sqlite3.Connection, between: str, kind: LinkKind, value: str
+) -> Iterator[Half]:
     """Yield a relationship's trade sides that carry this order or block link, oldest first."""
     kept = _record(connection, link_key(between, link_text(kind, value)))
     for card in Index.model_validate_json(kept).cards if kept is not None else ():
-        found = side(connection, half_of(card))
+        found = load_side(connection, half_of(card))
         if found is not None:
             yield found
 
 
-def sides_like(connection: sqlite3.Connection, message: ExecutionNotice) -> Iterator[Half]:
+def find_similar_sides(connection: sqlite3.Connection, message: ExecutionNotice) -> Iterator[Half]:
     """Yield a relationship's trade sides with the notice's security, quantity and trade date."""
     broker, investor = message.broker.lei or "", message.investor.lei or ""
     alike = Half(id="", role=Role.BROKER, broker=broker, investor=investor, opened=0, terms=message.terms)
     for key in economics_keys(alike, block_values(message.block))[:1]:
         kept = _record(connection, key)
         for card in Index.model_validate_json(kept).cards if kept is not None else ():
-            if (found := side(connection, half_of(card))) is not None:
+            if (found := load_side(connection, half_of(card))) is not None:
                 yield found
 
 
-def called(
+def find_message_records(
     connection: sqlite3.Connection, between: str, role: Role, reference: str
 ) -> tuple[MessageRecord, ...]:
     """Return the matching's records of the messages that one party sent under a reference."""
@@ -67,15 +69,17 @@ def called(
     return Messages.model_validate_json(kept).messages if kept is not None else ()
 
 
-def sides_of(connection: sqlite3.Connection, between: str, role: Role, reference: str) -> Iterator[Half]:
+def find_sides_by_reference(
+    connection: sqlite3.Connection, between: str, role: Role, reference: str
+) -> Iterator[Half]:
     """Yield the trade sides that a party's messages with this reference belong to."""
-    for record in called(connection, between, role, reference):
-        found = side(connection, record.half)
+    for record in find_message_records(connection, between, role, reference):
+        found = load_side(connection, record.half)
         if found is not None:
             yield found
 
 
-def funds_in(connection: sqlite3.Connection, of: Half, source: Source) -> Iterator[Line]:
+def iter_fund_lines(connection: sqlite3.Connection, of: Half, source: Source) -> Iterator[Line]:
     """Yield the fund lines that one message contributed to a side of a trade."""
     kept = _record(connection, lines_key(of.id, source))
     yield from lines_of(Lines.model_validate_json(kept)) if kept is not None else ()

@@ -2,7 +2,7 @@
 
 A result is *released* once it is final or provisional; until then only this node knows it. Some results only
 reply to one message: their block, funds and even status describe that message, not the trade. So readers take
-the status from `read_progress`, and block and funds from the last result for which `states_standing` holds.
+the status from `read_progress`, and block and funds from the last result for which `gives_trade_state` holds.
 """
 
 import json
@@ -15,7 +15,7 @@ from pydantic import BaseModel
 
 from canonical.message import Role
 from canonical.result import ChangeState, FundState, Result, TradeStatus, result_id
-from node.store.store import each
+from node.store.store import fetch_all
 
 RELEASED = ("final", "provisional")
 
@@ -51,7 +51,7 @@ class ResultHeader(BaseModel):
     funds_total: int = 0
 
 
-class Progress(NamedTuple):
+class TradeProgress(NamedTuple):
     """A trade's status and fund counts. changed: the position of its last result, if it has one."""
 
     status: TradeStatus
@@ -74,7 +74,7 @@ def _is_reply(name: str, position: int, contract: str, trade: str, status: str) 
     return name != result_id(contract, position, trade) and status != TradeStatus.CANCELLED
 
 
-def states_standing(result: Result | ResultHeader) -> bool:
+def gives_trade_state(result: Result | ResultHeader) -> bool:
     """Return whether a result gives the state of block and funds, unlike a reply or change request."""
     return result.change is None and not is_reply_only(result)
 
@@ -94,11 +94,13 @@ def add_repeated_details(funds: tuple[FundState, ...], reply: Result) -> tuple[F
     )
 
 
-def find_standing(connection: sqlite3.Connection, trade: str, *, unreleased: bool = False) -> Result | None:
+def find_current_result(
+    connection: sqlite3.Connection, trade: str, *, unreleased: bool = False
+) -> Result | None:
     """Return the result that gives a trade's current state, with what later replies added to funds."""
     replies = list[Result]()
     for result in map(Result.model_validate_json, iter_results(connection, trade, unreleased=unreleased)):
-        if states_standing(result):
+        if gives_trade_state(result):
             funds = result.funds
             for reply in reversed(replies):
                 funds = add_repeated_details(funds, reply)
@@ -122,32 +124,32 @@ def iter_results(connection: sqlite3.Connection, trade: str, *, unreleased: bool
 
 def read_history(connection: sqlite3.Connection, trade: str) -> list[tuple[Result, str]]:
     """Return all results of a trade, oldest first, each with its finality."""
-    rows = each(connection, _HISTORY, trade)
+    rows = fetch_all(connection, _HISTORY, trade)
     return [(Result.model_validate_json(text), finality) for text, finality in rows]
 
 
-def read_progress(connection: sqlite3.Connection, trades: Iterable[str]) -> dict[str, Progress]:
+def read_progress(connection: sqlite3.Connection, trades: Iterable[str]) -> dict[str, TradeProgress]:
     """Return the released progress of each trade that has a released result."""
     found = {}
-    for row in each(connection, _LAST_HEADERS, json.dumps(list(trades))):
+    for row in fetch_all(connection, _LAST_HEADERS, json.dumps(list(trades))):
         name, position, contract, trade, status, *counts = row
         if _is_reply(name, position, contract, trade, status):
             headers = map(ResultHeader.model_validate_json, iter_results(connection, trade))
             if (before := next((one for one in headers if not is_reply_only(one)), None)) is not None:
                 status, counts = before.status, [before.funds_matched, before.funds_total]
-        found[trade] = Progress(TradeStatus(status), position, *counts)
+        found[trade] = TradeProgress(TradeStatus(status), position, *counts)
     return found
 
 
 def has_results(connection: sqlite3.Connection, trade: str) -> bool:
     """Return whether a trade has any result, released or not."""
-    return bool(each(connection, "SELECT 1 FROM outcome WHERE trade = ? LIMIT 1", trade))
+    return bool(fetch_all(connection, "SELECT 1 FROM outcome WHERE trade = ? LIMIT 1", trade))
 
 
 def has_cancellation(connection: sqlite3.Connection, trade: str) -> bool:
     """Return whether any result of a trade, released or not, cancels it."""
     query = "SELECT 1 FROM outcome WHERE trade = ? AND status IN ('CANC', 'CANA') LIMIT 1"
-    return bool(each(connection, query, trade))
+    return bool(fetch_all(connection, query, trade))
 
 
 def has_changed_since(connection: sqlite3.Connection, trade: str, position: int) -> bool:
@@ -155,10 +157,10 @@ def has_changed_since(connection: sqlite3.Connection, trade: str, position: int)
     query = (
         "SELECT outcome FROM outcome WHERE trade = ? AND position > ? AND status IN ('MAGR', 'CANC', 'CANA')"
     )
-    rows = each(connection, query, trade, position)
-    return any(states_standing(ResultHeader.model_validate_json(text)) for (text,) in rows)
+    rows = fetch_all(connection, query, trade, position)
+    return any(gives_trade_state(ResultHeader.model_validate_json(text)) for (text,) in rows)
 
 
-def filter_unlike_details(connection: sqlite3.Connection, trades: Iterable[str]) -> set[str]:
+def filter_differing_details(connection: sqlite3.Connection, trades: Iterable[str]) -> set[str]:
     """Return the trades that were ever agreed with differing settlement details, without parsing."""
-    return {trade for (trade,) in each(connection, _MAY_HAVE_UNLIKE_DETAILS, json.dumps(list(trades)))}
+    return {trade for (trade,) in fetch_all(connection, _MAY_HAVE_UNLIKE_DETAILS, json.dumps(list(trades)))}

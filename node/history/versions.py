@@ -6,15 +6,15 @@ from typing import Final, NamedTuple
 
 from canonical.contracts.facade import relationship
 from canonical.message import Cancellation, Message, Role
-from node.history.by_reference import said_on_its_way, said_on_ledger
-from node.history.sides import called
+from node.history.by_reference import find_ledger_submissions, find_pending_submissions
+from node.history.sides import find_message_records
 
 _STEM_CHARACTERS: Final = 59  # leaves room for "-1000"
 
 Messages = tuple[Message, ...]
 
 
-class Versions(NamedTuple):
+class SentVersions(NamedTuple):
     """The versions of a trade that a firm has sent under one number.
 
     sent: oldest first. in_force: the latest that still holds. free: the next version's reference.
@@ -32,7 +32,7 @@ class Versions(NamedTuple):
 
 def find_versions(
     connection: sqlite3.Connection, sender: str, role: Role, counterparty: str, number: str
-) -> Versions:
+) -> SentVersions:
     """Return what a firm has sent to a counterparty under a number, including what waits for the ledger."""
     parties = (sender, counterparty) if role is Role.BROKER else (counterparty, sender)
 
@@ -43,12 +43,12 @@ def find_versions(
     name, sent = number, list[Messages]()
     in_force: Messages = ()
     for version in count(2):
-        waiting = named([*said_on_its_way(connection, name, sender)])
-        records = called(connection, relationship(*parties), role, name)
+        waiting = named([*find_pending_submissions(connection, name, sender)])
+        records = find_message_records(connection, relationship(*parties), role, name)
         if not waiting and not records:
             break
-        sent.append(waiting or named([*said_on_ledger(connection, name, sender)]))
+        sent.append(waiting or named([*find_ledger_submissions(connection, name, sender)]))
         if waiting or any(record.live for record in records):
             in_force = () if any(isinstance(one, Cancellation) for one in sent[-1]) else sent[-1]
         name = f"{number[:_STEM_CHARACTERS]}-{version}"
-    return Versions(tuple(sent), in_force, name)
+    return SentVersions(tuple(sent), in_force, name)

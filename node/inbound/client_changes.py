@@ -15,22 +15,22 @@ from functools import partial
 import structlog
 
 from adapters.catalog import LINKS
-from adapters.link import Changeable, Link, LinkSettings
-from node.clients import refusal_log
+from adapters.link import Link, LinkSettings, Reconfigurable
+from node.clients import rejection_log
 from node.clients.client import Client
-from node.history import fate
-from node.inbound.intake import Inbound
-from node.outbound.deliveries import Deliveries
-from node.outbound.sending import Outbound
+from node.history import message_state
+from node.inbound.intake import MessageIntake
+from node.outbound.deliveries import DeliveryRouter
+from node.outbound.sender import DeliverySender
 from node.setup.settings import NodeSettings
 from node.store import delivery_table, part_table, raw_table, set_aside
-from node.store.store import Store, keep_setting, setting
+from node.store.store import Store, read_setting, save_setting
 
 Clients = dict[str, Client]
 
 
 @dataclass(frozen=True, slots=True)
-class Serving:
+class ClientServices:
     """The running components that serve clients, reconfigured together when clients change.
 
     clients: by name, updated in place. links: by kind. doors: the links and servers of each kind.
@@ -38,13 +38,13 @@ class Serving:
 
     clients: Clients
     links: Mapping[str, Link]
-    doors: Mapping[str, Changeable]
-    deliveries: Deliveries
-    inbound: Inbound
-    outbound: Outbound
+    doors: Mapping[str, Reconfigurable]
+    deliveries: DeliveryRouter
+    inbound: MessageIntake
+    outbound: DeliverySender
     store: Store
 
-    def within(self, settings: NodeSettings) -> NodeSettings:
+    def with_current_clients(self, settings: NodeSettings) -> NodeSettings:
         """Return the node's settings with the clients that are served now."""
         clients = tuple(client.settings for client in self.clients.values())
         return settings.model_copy(update={"clients": clients})
@@ -56,12 +56,12 @@ class Serving:
             faults += await door.prepare(_settings_of(kind, wanted))
         return faults
 
-    async def stay(self) -> None:
+    async def abort_change(self) -> None:
         """Undo `prepare`, and keep serving the current clients."""
         for kind, door in self.doors.items():
             await door.prepare(_settings_of(kind, self.clients))
 
-    async def take_over(self, wanted: Clients, leaving: Collection[str]) -> None:
+    async def commit_change(self, wanted: Clients, leaving: Collection[str]) -> None:
         """Switch to serving these clients.
 
         leaving: clients whose link stops or restarts. Their stored messages are parsed with the old settings.
@@ -69,18 +69,18 @@ class Serving:
         await self.outbound.release(leaving)
         for door in self.doors.values():
             await door.release(leaving)
-        await self.inbound.worked_off(leaving)
-        async with self.inbound.at_rest():
+        await self.inbound.drain(leaving)
+        async with self.inbound.pause():
             self.clients.update(wanted)
             for name in self.clients.keys() - wanted.keys():
                 del self.clients[name]
             await self.store.write(partial(self._serve, wanted=wanted))
         for kind, door in self.doors.items():
             await door.change(_settings_of(kind, wanted))
-        self.outbound.change(links_by_client(wanted, self.links))
+        self.outbound.set_links(links_by_client(wanted, self.links))
 
     def _serve(self, connection: sqlite3.Connection, wanted: Clients) -> None:
-        part_from_others(connection, wanted)
+        separate_client_data(connection, wanted)
         self.deliveries.serve(wanted)
 
 
@@ -90,7 +90,7 @@ def links_by_client(clients: Mapping[str, Client], links: Mapping[str, Link]) ->
     return {name: links[kind] for name, kind in kinds.items() if LINKS[kind].make is not None}
 
 
-def _without_door(clients: Clients, doors: Mapping[str, Changeable]) -> Iterator[str]:
+def _without_door(clients: Clients, doors: Mapping[str, Reconfigurable]) -> Iterator[str]:
     for name, client in clients.items():
         link = client.settings.link
         if link.answers and link.kind not in doors:
@@ -107,19 +107,19 @@ _WHOSE = "client/"
 log = structlog.get_logger(__name__)
 
 
-def part_from_others(connection: sqlite3.Connection, clients: Mapping[str, Client]) -> None:
+def separate_client_data(connection: sqlite3.Connection, clients: Mapping[str, Client]) -> None:
     """Record each client's institution, moving stored data aside if a name has changed hands."""
     for name, client in clients.items():
-        own, before = client.institution.lei, setting(connection, f"{_WHOSE}{name}")
+        own, before = client.institution.lei, read_setting(connection, f"{_WHOSE}{name}")
         if before == own:
             continue
         if before is not None:
             log.warning("client speaks for another institution: it begins anew", client=name)
             _rename(connection, name, f"{name} of {before}")
             _rename(connection, f"{name} of {own}", name)
-        keep_setting(connection, f"{_WHOSE}{name}", own)
+        save_setting(connection, f"{_WHOSE}{name}", own)
 
 
 def _rename(connection: sqlite3.Connection, old: str, new: str) -> None:
-    for owner in (raw_table, part_table, fate, delivery_table, refusal_log, set_aside):
+    for owner in (raw_table, part_table, message_state, delivery_table, rejection_log, set_aside):
         owner.rename_client(connection, old, new)

@@ -5,17 +5,24 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from adapters.format import Decoded
-from adapters.mapping.mapping import Read
-from adapters.mapping.parts import own_reference
+from adapters.format import NativeMessage
+from adapters.mapping.mapping import MappingResult
+from adapters.mapping.multipart import own_reference
 from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.clients.client import Client
-from node.clients.parsing import Item, Parser, Ready, UnresolvedMessage, refuse_valid_message, sources_in
-from node.clients.refusals import DirectReply, refusal
-from node.history.fate import is_processed
-from node.inbound.plain import Plain
-from node.store import raw_table, said_table
+from node.clients.direct_replies import DirectReply, build_rejection
+from node.clients.parsing import (
+    Item,
+    MessageParser,
+    ParsedSubmission,
+    UnresolvedMessage,
+    decode_with_sources,
+    reject_valid_message,
+)
+from node.history.message_state import is_processed
+from node.inbound.fast_path import UnchangedSubmission
+from node.store import decrypted_table, raw_table
 from node.store.raw_table import StoredArrival
 from node.store.set_aside import WorkItem, WorkKind, find_state, list_queued, mark_queued, remove
 
@@ -52,45 +59,49 @@ class FailedMessage(NamedTuple):
     is_whole: bool = False
 
 
-def read_one_by_one(parser: Parser, client: Client, raw: StoredArrival) -> Iterator[Item | FailedMessage]:
+def read_one_by_one(
+    parser: MessageParser, client: Client, raw: StoredArrival
+) -> Iterator[Item | FailedMessage]:
     """Parse received bytes message by message, so that an exception affects only its own message."""
     try:
-        messages = sources_in(client, raw.digest, raw.raw)
+        messages = decode_with_sources(client, raw.digest, raw.raw)
     except Exception as error:  # noqa: BLE001 - the caller sets it aside with an alarm
-        yield failed_unread(client, raw.digest, error)._replace(is_whole=True)
+        yield build_unparsed_failure(client, raw.digest, error)._replace(is_whole=True)
         return
     for decoded, source in messages:
         try:
             yield from parser.items_of_message(client, decoded, source)
         except Exception as error:  # noqa: BLE001 - as above
             name = client.mapping_name(decoded.message) or ""
-            yield failed_item(client, UnresolvedMessage(name, decoded, source), source, error)
+            yield build_failure(client, UnresolvedMessage(name, decoded, source), source, error)
 
 
-def failed_item(client: Client, item: object, source: str, error: Exception) -> FailedMessage:
+def build_failure(client: Client, item: object, source: str, error: Exception) -> FailedMessage:
     """Build the failure record of a message, with a rejection that identifies it as well as possible."""
     with suppress(Exception):  # the same bug may be in the way of the reply
         match item:
-            case Plain():
-                return failed_item(client, item.ready(), source, error)
-            case Ready():
-                return FailedMessage(source, error, refuse_valid_message(client, item, INTERNAL_ERROR))
+            case UnchangedSubmission():
+                return build_failure(client, item.parse(), source, error)
+            case ParsedSubmission():
+                return FailedMessage(source, error, reject_valid_message(client, item, INTERNAL_ERROR))
             case UnresolvedMessage(name=name, decoded=decoded) if not client.format.unmapped:
-                said = Read((), (), own_reference(client.mapping(name), decoded), None, ())
-                reply = refusal(client, name, said, source, client.echo(name, decoded), (INTERNAL_ERROR,))
+                said = MappingResult((), (), own_reference(client.mapping(name), decoded), None, ())
+                reply = build_rejection(
+                    client, name, said, source, client.echo(name, decoded), (INTERNAL_ERROR,)
+                )
                 return FailedMessage(source, error, reply)
-    return failed_unread(client, source, error)
+    return build_unparsed_failure(client, source, error)
 
 
-def failed_unread(client: Client, source: str, error: Exception) -> FailedMessage:
+def build_unparsed_failure(client: Client, source: str, error: Exception) -> FailedMessage:
     """Build the failure record of a message that could not be parsed at all."""
-    name, said = next(iter(client.settings.reads.values()), ""), Read((), (), "", None, ())
+    name, said = next(iter(client.settings.reads.values()), ""), MappingResult((), (), "", None, ())
     return FailedMessage(
-        source, error, refusal(client, name, said, source, {}, (INTERNAL_ERROR,), unread=True)
+        source, error, build_rejection(client, name, said, source, {}, (INTERNAL_ERROR,), unread=True)
     )
 
 
-def work_item(client: Client, raw: int, failed: FailedMessage) -> WorkItem:
+def build_retry_item(client: Client, raw: int, failed: FailedMessage) -> WorkItem:
     """Build the work item for retrying a failed message of the raw message `raw`."""
     return WorkItem(
         WorkKind.MESSAGE,
@@ -136,10 +147,12 @@ def is_superseded(
     retried: the sources of arrival `raw` that are retried with it; None stands for all.
     """
     reference, is_later = submission.messages[0].reference, False
-    if said_table.has_reference_after(connection, reference, submission.sender, raw):
+    if decrypted_table.has_reference_after(connection, reference, submission.sender, raw):
         return True
-    for number, digest, content in raw_table.containing(connection, client.name, reference.encode(), raw):
-        for decoded, source in sources_in(client, digest, content):
+    for number, digest, content in raw_table.find_containing(
+        connection, client.name, reference.encode(), raw
+    ):
+        for decoded, source in decode_with_sources(client, digest, content):
             if number == raw and (retried is None or source in retried or not is_later):
                 is_later = is_later or source == submission.source
             elif reference in _references_in(client, decoded, source):
@@ -148,7 +161,7 @@ def is_superseded(
     return False
 
 
-def _references_in(client: Client, decoded: Decoded, source: str) -> list[object]:
+def _references_in(client: Client, decoded: NativeMessage, source: str) -> list[object]:
     """List what a native message calls itself, and what it replaces or cancels."""
     name = client.mapping_name(decoded.message)
     if name is None:
@@ -157,7 +170,7 @@ def _references_in(client: Client, decoded: Decoded, source: str) -> list[object
         messages = client.read(name, (decoded,), client.given(None, source)).messages
         return [getattr(message, field, None) for message in messages for field in _NAMING]
     rules = (rule for rule in client.mapping(name).field if rule.reads and rule.to[0] in _NAMING)
-    return [rule.looked_up(decoded.fields) for rule in rules]
+    return [rule.look_up(decoded.fields) for rule in rules]
 
 
 def _arrival_of(item: WorkItem) -> int:

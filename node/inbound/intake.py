@@ -19,29 +19,29 @@ from functools import partial
 
 import structlog
 
-from adapters.link import Arrival, LargeFile, Oversized
+from adapters.link import Arrival, LargeFile, OversizedInput
 from canonical.problems import Problem, Rule, shortened
-from node.base.in_step import Steps, in_step
+from node.base.lockstep import Steps, run_in_lockstep
 from node.clients.client import Client
+from node.clients.direct_replies import DirectReply
 from node.clients.parsing import (
-    Parser,
-    Ready,
-    reference_of,
+    MessageParser,
+    ParsedSubmission,
+    get_reference,
 )
-from node.clients.refusals import DirectReply
-from node.history.fate import Fate
+from node.history.message_state import MessageState
 from node.inbound.failed_messages import (
     read_one_by_one,
 )
-from node.inbound.large_files import LargeFiles
-from node.inbound.processing import MessageProcessor, ReadItem, note_item
-from node.inbound.reader import Arrived, Said
-from node.inbound.reading_beside import ReadingBeside
-from node.outbound.deliveries import Deliveries
-from node.publishing.outbox import OwnSubmissions
+from node.inbound.large_files import LargeFileLoader
+from node.inbound.parse_worker import ParsedItems, ReceivedBytes
+from node.inbound.parse_worker_proxy import ParseWorkerProxy
+from node.inbound.processor import MessageProcessor, ReadItem, record_item
+from node.outbound.deliveries import DeliveryRouter
+from node.publishing.outbox import OwnSubmissionCache
 from node.store import delivery_table, raw_table
 from node.store.internal_errors import raise_error_alarm, raise_if_fatal
-from node.store.raw_table import StoredArrival, is_unread, last_raw, next_messages, unserved
+from node.store.raw_table import StoredArrival, count_unserved, is_unread, last_raw, next_unread
 from node.store.set_aside import list_queued
 from node.store.store import Store
 
@@ -52,7 +52,7 @@ WORKED_OFF_LOOK_SECONDS = 0.05
 log = structlog.get_logger(__name__)
 
 
-class Inbound:
+class MessageIntake:
     """Stores clients' raw messages and processes them in order. Sets `changed` when it queues anything.
 
     parser: gives the current parser. accepts: whether there is capacity; if not, messages are rejected so
@@ -61,25 +61,25 @@ class Inbound:
 
     def __init__(
         self,
-        parser: Callable[[], Parser],
+        parser: Callable[[], MessageParser],
         clients: Mapping[str, Client],
         store: Store,
-        deliveries: Deliveries,
+        deliveries: DeliveryRouter,
         *,
         changed: asyncio.Event,
         accepts: Callable[[], bool] = lambda: True,
-        own: OwnSubmissions | None = None,
-        beside: ReadingBeside | None = None,
+        own: OwnSubmissionCache | None = None,
+        beside: ParseWorkerProxy | None = None,
     ) -> None:
         self._clients = clients
         self._store = store
         self._parser = parser
-        self._processor = MessageProcessor(parser, clients, deliveries, accepts, own or OwnSubmissions())
+        self._processor = MessageProcessor(parser, clients, deliveries, accepts, own or OwnSubmissionCache())
         self._arrived = asyncio.Event()
         self._reading = asyncio.Lock()
         self._changed = changed
-        self._beside = beside or ReadingBeside(None, parser, deliveries)
-        self._large = LargeFiles(store, accepts, self._arrived.set)
+        self._beside = beside or ParseWorkerProxy(None, parser, deliveries)
+        self._large = LargeFileLoader(store, accepts, self._arrived.set)
 
     async def receive(self, arrival: Arrival) -> None:
         """Store a received message durably before returning. A repeated origin is stored once."""
@@ -89,12 +89,14 @@ class Inbound:
         await self._store.write(raw_table.receive_job(*values))
         self._arrived.set()
 
-    async def refused_by_engine(self, client: str, raw: bytes, reject: bytes) -> None:
+    async def record_engine_reject(self, client: str, raw: bytes, reject: bytes) -> None:
         """Store a message that a link's engine rejected, and the reject: a later one may correct it."""
         digest, now = hashlib.sha256(raw).hexdigest(), time.time_ns() // 1000
         arrival = StoredArrival(0, client, digest, raw)
         [items] = (
-            await asyncio.to_thread(in_step, [self._items(arrival)]) if client in self._clients else [[]]
+            await asyncio.to_thread(run_in_lockstep, [self._items(arrival)])
+            if client in self._clients
+            else [[]]
         )
 
         def job(connection: sqlite3.Connection) -> None:
@@ -105,12 +107,12 @@ class Inbound:
             delivery_table.insert(connection, reply)
             kept = replace(arrival, id=number)
             for item in items:
-                if isinstance(item, Ready | DirectReply):
-                    note_item(connection, kept, item, Fate.ANSWERED, reference_of(item))
+                if isinstance(item, ParsedSubmission | DirectReply):
+                    record_item(connection, kept, item, MessageState.ANSWERED, get_reference(item))
 
         await self._store.write(job)
 
-    async def refused_unread(self, oversized: Oversized) -> None:
+    async def reject_oversized(self, oversized: OversizedInput) -> None:
         """Reject a file that is too large to read; it stays in the client's error folder."""
         text = f"{oversized.name} has {oversized.size} bytes, but the limit is {oversized.size_max}: split it"
         if oversized.kept_as:
@@ -119,7 +121,7 @@ class Inbound:
         raw = f"{oversized.origin}\n".encode()
         await self._answer_unread(oversized.client, oversized.origin, raw, problem)
 
-    async def taken_in_sections(self, large: LargeFile) -> bool:
+    async def ingest_in_sections(self, large: LargeFile) -> bool:
         """Store a large file in sections, or reject it whole; return False if it must be read whole."""
         client = self._clients[large.client]
         try:
@@ -142,22 +144,22 @@ class Inbound:
 
     async def _answer_unread(self, client: str, origin: str, raw: bytes, *problems: Problem) -> None:
         digest, now = hashlib.sha256(raw).hexdigest(), time.time_ns() // 1000
-        item = self._parser().unread(self._clients[client], digest, *problems)
+        item = self._parser().reject_unread(self._clients[client], digest, *problems)
 
         def job(connection: sqlite3.Connection) -> None:
             number = raw_table.insert(
                 connection, client, f"unread:{origin}", now, digest, raw, state="answered"
             )
             if number is not None:
-                self._processor.keep_item(connection, StoredArrival(number, client, digest, raw), 0, item)
+                self._processor.process_item(connection, StoredArrival(number, client, digest, raw), 0, item)
 
         await self._store.write(job)
         self._changed.set()
 
     async def run(self) -> None:
         """Process stored messages until cancelled."""
-        await self._large.forget()  # links hand over again what was being read
-        for client, count in await self._store.write(partial(unserved, clients=list(self._clients))):
+        await self._large.clear_progress()  # links hand over again what was being read
+        for client, count in await self._store.write(partial(count_unserved, clients=list(self._clients))):
             log.warning(
                 "stored messages wait for a client that is not served now", client=client, count=count
             )
@@ -168,7 +170,7 @@ class Inbound:
             if is_done:
                 await self._arrived.wait()
 
-    def look(self) -> None:
+    def wake(self) -> None:
         """Wake the processing loop to check for stored messages."""
         self._arrived.set()
 
@@ -177,27 +179,27 @@ class Inbound:
         while True:
             await asyncio.sleep(LOOK_SECONDS)
             async with self._reading:
-                if await self._store.write(self._processor.look_at_parts):
+                if await self._store.write(self._processor.process_overdue_parts):
                     self._changed.set()
 
     async def finish_retries(self) -> None:
         """Process the messages queued for a retry, and have waiting parts checked again."""
         async with self._reading:
-            self._processor.look_anew()
+            self._processor.reset_overdue()
             while any(item.client in self._clients for item in self._store.read(list_queued)):
                 if not await self._work_off():
                     return
 
-    async def worked_off(self, clients: Collection[str]) -> None:
+    async def drain(self, clients: Collection[str]) -> None:
         """Wait until everything that these clients have sent so far is processed."""
         last = self._store.read(last_raw)
         for client in clients:
             while self._store.read(partial(is_unread, client=client, last=last)):  # noqa: ASYNC110 - only the store knows
                 await asyncio.sleep(WORKED_OFF_LOOK_SECONDS)
-            await self._large.forget(client)
+            await self._large.clear_progress(client)
 
     @asynccontextmanager
-    async def at_rest(self) -> AsyncIterator[None]:
+    async def pause(self) -> AsyncIterator[None]:
         """Pause processing within the context, so that clients can be changed."""
         async with self._reading:
             yield
@@ -205,24 +207,24 @@ class Inbound:
 
     async def _work_off(self) -> bool:
         """Read some of what is stored; whether there was any."""
-        batch = await self._store.write(partial(next_messages, clients=list(self._clients)))
+        batch = await self._store.write(partial(next_unread, clients=list(self._clients)))
         if batch:
-            sent = [Arrived(raw.client, raw.digest, raw.raw) for raw in batch]
+            sent = [ReceivedBytes(raw.client, raw.digest, raw.raw) for raw in batch]
             read = await asyncio.to_thread(self._read, batch, await self._beside.read(sent))
             try:
-                await self._store.write(partial(self._processor.keep, read=read))
+                await self._store.write(partial(self._processor.process_batch, read=read))
             except Exception as error:  # noqa: BLE001 - it recurs below, for the message that causes it
                 raise_if_fatal(error)
-                await self._store.write(partial(self._processor.keep, read=read, isolate=True))
+                await self._store.write(partial(self._processor.process_batch, read=read, isolate=True))
             self._changed.set()
         return bool(batch)
 
     def _read(
-        self, batch: list[StoredArrival], beside: Sequence[Said | None]
+        self, batch: list[StoredArrival], beside: Sequence[ParsedItems | None]
     ) -> list[tuple[StoredArrival, Sequence[ReadItem]]]:
         """What messages say. beside: what is read already."""
         unread = (raw for raw, items in zip(batch, beside, strict=True) if items is None)
-        here = iter(in_step(map(self._items, unread)))
+        here = iter(run_in_lockstep(map(self._items, unread)))
         return [
             (raw, next(here) if items is None else items) for raw, items in zip(batch, beside, strict=True)
         ]

@@ -15,14 +15,14 @@ from functools import partial
 import structlog
 
 from adapters.link import LargeFile
-from adapters.sections import Section, Survey, packed
-from node.base.freed_memory import give_back_freed_memory
-from node.base.printed import PrintedModel
+from adapters.sections import FileSection, FileSurvey, pack_section
+from node.base.freed_memory import release_freed_memory
+from node.base.output_model import OutputModel
 from node.clients.client import Client
 from node.publishing.outbox import has_more_than
 from node.store import raw_table
 from node.store.file import CACHE_KIB
-from node.store.store import Store, drop_setting, keep_setting, settings_matching
+from node.store.store import Store, drop_setting, save_setting, settings_matching
 
 OUTBOX_MAX = 400
 """How many entries of a client wait for the ledger at most before the next section of its file is read."""
@@ -35,7 +35,7 @@ _PROGRESS = "file/"
 log = structlog.get_logger(__name__)
 
 
-class FileProgress(PrintedModel):
+class FileProgress(OutputModel):
     """Progress of a large file that is being read: its total `rows`, and how many are `stored`."""
 
     client: str
@@ -44,7 +44,7 @@ class FileProgress(PrintedModel):
     stored: int
 
 
-class LargeFiles:
+class LargeFileLoader:
     """Stores large files by section. accepts: whether there is capacity. stored: called per section."""
 
     def __init__(self, store: Store, accepts: Callable[[], bool], stored: Callable[[], None]) -> None:
@@ -52,7 +52,7 @@ class LargeFiles:
         self._accepts = accepts
         self._stored = stored
 
-    async def take(self, client: Client, large: LargeFile, survey: Survey) -> None:
+    async def take(self, client: Client, large: LargeFile, survey: FileSurvey) -> None:
         """Store all sections of a file. Raises OSError where the file changes meanwhile."""
         log.info("a large file is read", client=client.name, file=large.name, rows=survey.rows)
         try:
@@ -61,31 +61,31 @@ class LargeFiles:
             while self._store.read(partial(raw_table.is_unread, client=client.name)):  # noqa: ASYNC110 - as below
                 await asyncio.sleep(LOOK_SECONDS)
         except OSError:
-            await self.forget(client.name)
+            await self.clear_progress(client.name)
             raise
-        await self.forget(client.name)
+        await self.clear_progress(client.name)
         log.info("a large file has been read", client=client.name, file=large.name, rows=survey.rows)
 
-    async def _take(self, client: Client, large: LargeFile, section: Section, rows: int) -> None:
+    async def _take(self, client: Client, large: LargeFile, section: FileSection, rows: int) -> None:
         last = section.rows_before + section.rows
         origin = f"{large.origin} rows {section.rows_before + 1}-{last}"
         if self._store.read(partial(raw_table.find, client=client.name, origin=origin)) is not None:
             return
         while not self._accepts() or self._store.read(partial(_is_busy, client=client)):  # noqa: ASYNC110 - nobody tells what only the store knows
             await asyncio.sleep(LOOK_SECONDS)
-        raw = await asyncio.to_thread(packed, section, large.file, large.digest)
+        raw = await asyncio.to_thread(pack_section, section, large.file, large.digest)
         large.check()
         told = FileProgress(client=client.name, name=large.name, rows=rows, stored=last)
         await self._store.write(partial(_keep, origin=origin, raw=raw, told=told))
         self._stored()
-        await asyncio.to_thread(give_back_freed_memory)
+        await asyncio.to_thread(release_freed_memory)
 
-    async def forget(self, client: str = "*") -> None:
+    async def clear_progress(self, client: str = "*") -> None:
         """Clear the progress record of this client's large file, or of all clients'."""
         await self._store.write(partial(_forget, client=client))
 
 
-def files_being_read(connection: sqlite3.Connection) -> list[FileProgress]:
+def list_file_progress(connection: sqlite3.Connection) -> list[FileProgress]:
     """Return the progress of each large file that is being read."""
     stored = settings_matching(connection, f"{_PROGRESS}*")
     return [FileProgress.model_validate_json(value) for value in stored.values()]
@@ -101,7 +101,7 @@ def _is_busy(connection: sqlite3.Connection, client: Client) -> bool:
 def _keep(connection: sqlite3.Connection, origin: str, raw: bytes, told: FileProgress) -> None:
     now, digest = time.time_ns() // 1000, hashlib.sha256(raw).hexdigest()
     raw_table.insert(connection, told.client, origin, now, digest, raw, state="stored")
-    keep_setting(connection, f"{_PROGRESS}{told.client}", told.model_dump_json())
+    save_setting(connection, f"{_PROGRESS}{told.client}", told.model_dump_json())
     connection.execute(f"PRAGMA cache_size = -{CACHE_KIB_MEANWHILE}")
     connection.execute("PRAGMA shrink_memory")  # what is in the cache is hardly asked for again
 

@@ -4,13 +4,13 @@ import hashlib
 import sqlite3
 from collections.abc import Iterable, Iterator, Sequence
 
-from adapters.format import Decoded
-from adapters.mapping.parts import is_head
+from adapters.format import NativeMessage
+from adapters.mapping.multipart import is_head
 from adapters.mapping.rules import PartsRule
 from node.clients.client import Client
-from node.clients.parsing import UnresolvedMessage, sources_in, text_at
+from node.clients.parsing import UnresolvedMessage, decode_with_sources, text_at
 from node.store import raw_table
-from node.store.part_table import PARTS_MAX, Group, HeldPart, PartPlace, awaits_head, held_of
+from node.store.part_table import PARTS_MAX, HeldPart, PartGroup, PartPosition, awaits_head, list_held
 
 _DIGITS_MAX = len(str(PARTS_MAX))
 HELD, ANSWERED = "held", "answered"
@@ -18,13 +18,13 @@ KEPT_BYTES_MAX = 1_000_000
 """Of messages whose parts stay decoded while they wait: in memory they take some twenty times as much."""
 
 
-class DecodedParts:
+class DecodedPartCache:
     """Cache of decoded message parts that wait for their remaining parts."""
 
     def __init__(self) -> None:
         self._kept: dict[tuple[int, int], tuple[Client, UnresolvedMessage, int]] = {}
 
-    def keep(
+    def add(
         self, connection: sqlite3.Connection, client: Client, raw: int, item: int, part: UnresolvedMessage
     ) -> None:
         """Cache message number `item` of the raw message `raw`."""
@@ -37,7 +37,7 @@ class DecodedParts:
         if (found := self._kept.get((part.raw, part.item))) is not None and found[0] is client:
             return found[1]
         raw = raw_table.read_column(connection, part.raw, "bytes")
-        for item, (decoded, source) in enumerate(sources_in(client, part.digest, raw)):
+        for item, (decoded, source) in enumerate(decode_with_sources(client, part.digest, raw)):
             self._kept[part.raw, item] = client, UnresolvedMessage(mapping, decoded, source), len(raw)
         return self._kept[part.raw, part.item][1]
 
@@ -53,61 +53,68 @@ class DecodedParts:
             size -= self._kept.pop(next(iter(self._kept)))[2]
 
 
-def place_of_part(client: str, mapping: str, rule: PartsRule, decoded: Decoded) -> PartPlace | None:
+def locate_numbered_part(
+    client: str, mapping: str, rule: PartsRule, decoded: NativeMessage
+) -> PartPosition | None:
     """Return a part's group, number and total; None if it does not state them and must stand alone."""
     key, own, total = (text_at(decoded, at) for at in (rule.key, rule.number, rule.total))
     if not key:
         return None
     if not rule.head_lacks:
         at, of = _count(own) or 0, _count(total) or 0
-        return PartPlace(client, mapping, key, at - 1, of - 1) if 1 <= at <= of and of > 1 else None
+        return PartPosition(client, mapping, key, at - 1, of - 1) if 1 <= at <= of and of > 1 else None
     if is_head(rule, decoded):
-        return PartPlace(client, mapping, key, 0, _count(total) or 0)
+        return PartPosition(client, mapping, key, 0, _count(total) or 0)
     number, count = _count(own), _count(total)
     if number is None or count is None or not 1 <= number <= count:
         return None
-    return PartPlace(client, mapping, key, number, count)
+    return PartPosition(client, mapping, key, number, count)
 
 
-def uncounted_place(
-    connection: sqlite3.Connection, client: str, mapping: str, rule: PartsRule, decoded: Decoded
-) -> PartPlace | None:
+def locate_uncounted_part(
+    connection: sqlite3.Connection, client: str, mapping: str, rule: PartsRule, decoded: NativeMessage
+) -> PartPosition | None:
     """Place a part without a total after the held parts of its block; None if no block is waiting."""
     which = (client, mapping, text_at(decoded, rule.key))
-    if not which[2] or not rule.head_lacks or not held_of(connection, which, 0):
+    if not which[2] or not rule.head_lacks or not list_held(connection, which, 0):
         return None
-    held, own = held_of(connection, which), text_at(decoded, rule.number)
-    return PartPlace(*which, _count(own) or held[-1].number + 1, 0)
+    held, own = list_held(connection, which), text_at(decoded, rule.number)
+    return PartPosition(*which, _count(own) or held[-1].number + 1, 0)
 
 
-def next_place(
-    connection: sqlite3.Connection, client: str, mapping: str, rule: PartsRule, decoded: Decoded, raw: int
-) -> PartPlace | None:
+def locate_flagged_part(
+    connection: sqlite3.Connection,
+    client: str,
+    mapping: str,
+    rule: PartsRule,
+    decoded: NativeMessage,
+    raw: int,
+) -> PartPosition | None:
     """Place a part that carries a last-fragment flag after the parts already held.
 
     None for a message that is complete by itself. A resent part keeps its place. raw: its raw message.
     """
     which = (client, mapping, text_at(decoded, rule.key))
-    held = held_of(connection, which)
+    held = list_held(connection, which)
     is_last = text_at(decoded, rule.last) != "N"
     if not which[2] or (is_last and not held):
         return None
     digest = raw_table.read_column(connection, raw, "digest")
     number = next((part.number for part in held if part.digest == digest), len(held))
-    return PartPlace(*which, number, number if is_last else 0)
+    return PartPosition(*which, number, number if is_last else 0)
 
 
-def missing(held: Sequence[HeldPart]) -> tuple[int, ...] | None:
+def list_missing_parts(held: Sequence[HeldPart]) -> tuple[int, ...] | None:
     """Return the numbers of the missing parts, 0 for the head; None if the total is unknown."""
     total = max((part.total for part in held), default=0)
     come = {part.number for part in held}
     return tuple(number for number in range(total + 1) if number not in come) if total else None
 
 
-def lacking(connection: sqlite3.Connection, group: Group, rule: PartsRule) -> str:
+def describe_missing_parts(connection: sqlite3.Connection, group: PartGroup, rule: PartsRule) -> str:
     """Describe a message's missing parts: "the block's own message, and parts 2-4, 7 of 9"."""
-    held = held_of(connection, group)
-    numbers = missing(held)
+    held = list_held(connection, group)
+    numbers = list_missing_parts(held)
     if numbers is None:
         return "its last part" if rule.last else "the messages of its funds"
     first = 0 if rule.head_lacks else 1  # the number of the one that is held as the head
@@ -133,7 +140,7 @@ def _spans(numbers: Sequence[int]) -> Iterator[tuple[int, int]]:
             first = None
 
 
-def source_of_parts(parts: Iterable[HeldPart]) -> str:
+def digest_parts(parts: Iterable[HeldPart]) -> str:
     """Return the source digest of the message assembled from these parts, equal at every provider."""
     return hashlib.sha256("/".join(f"{part.digest}.{part.item}" for part in parts).encode()).hexdigest()
 

@@ -16,7 +16,7 @@ _FILE = "backup-failed.json"
 
 
 @contextmanager
-def noting(data_folder: Path) -> Iterator[None]:
+def record_backup_failure(data_folder: Path) -> Iterator[None]:
     """Wrap a backup: record its error in the data folder, or clear the record on success."""
     try:
         yield
@@ -32,7 +32,7 @@ def noting(data_folder: Path) -> Iterator[None]:
         (data_folder / _FILE).unlink(missing_ok=True)
 
 
-def failure_of(data_folder: Path, time_zone: str) -> Iterator[CodedText]:
+def find_backup_failure(data_folder: Path, time_zone: str) -> Iterator[CodedText]:
     """Yield a status finding with the time and reason if the last backup failed."""
     try:
         told = json.loads((data_folder / _FILE).read_bytes())

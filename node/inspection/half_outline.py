@@ -11,7 +11,7 @@ from pydantic import TypeAdapter
 from canonical.contracts.facade import Values, half_key
 from canonical.message import Role
 from canonical.trade import Side
-from node.store.store import each
+from node.store.store import fetch_all
 
 _RECORDS = "SELECT state.value FROM json_each(?) AS asked CROSS JOIN state ON state.key = asked.value"
 
@@ -71,5 +71,5 @@ _parse = TypeAdapter(HalfOutline).validator.validate_json
 
 def read_halves(connection: sqlite3.Connection, names: Iterable[str]) -> dict[str, HalfOutline]:
     """Return the halves with these ids that the matching state still holds."""
-    rows = each(connection, _RECORDS, json.dumps([half_key(name) for name in names]))
+    rows = fetch_all(connection, _RECORDS, json.dumps([half_key(name) for name in names]))
     return {half.id: half for half in (_parse(text) for (text,) in rows)}

@@ -12,10 +12,10 @@ import structlog
 from pydantic import BaseModel, ConfigDict, ValidationError
 
 from adapters.link import Link, RefusedLogon, SessionLink, SessionStatus
-from node.guard.state import GuardState
+from node.guard.state import WatchdogState
 
-PULSE_FILE = "pulse.json"
-PULSE_SECONDS = 1.0
+HEARTBEAT_FILE = "pulse.json"
+HEARTBEAT_SECONDS = 1.0
 
 log = structlog.get_logger(__name__)
 
@@ -29,7 +29,7 @@ class OperatorAction(BaseModel):
     text: str
 
 
-class LedgerReading(BaseModel):
+class CatchUpProgress(BaseModel):
     """A starting node's progress in catching up with the ledger, in blocks.
 
     of: the total; 0 while unknown. clients_wait: clients are served only once it has caught up.
@@ -64,8 +64,8 @@ class Heartbeat(BaseModel):
     sessions: tuple[SessionStatus, ...] = ()
     refused_logons: tuple[RefusedLogon, ...] = ()
     operated: tuple[OperatorAction, ...] = ()
-    guard: GuardState | None = None
-    reading: LedgerReading | None = None
+    guard: WatchdogState | None = None
+    reading: CatchUpProgress | None = None
 
 
 class ConnectedSessions(NamedTuple):
@@ -85,12 +85,12 @@ class OperatorActions(Protocol):
         ...
 
 
-async def beat(
+async def write_heartbeats(
     folder: Path,
     sessions: Callable[[], ConnectedSessions],
-    guard: Callable[[], GuardState | None],
+    guard: Callable[[], WatchdogState | None],
     operating: OperatorActions | None = None,
-    reading: Callable[[], LedgerReading | None] = lambda: None,
+    reading: Callable[[], CatchUpProgress | None] = lambda: None,
 ) -> None:
     """Write the heartbeat file in `folder` each second until cancelled.
 
@@ -112,23 +112,23 @@ async def beat(
             reading=reading(),
         )
         try:
-            await asyncio.to_thread(_write, folder / PULSE_FILE, pulse)
+            await asyncio.to_thread(_write, folder / HEARTBEAT_FILE, pulse)
         except OSError as error:  # monitoring sees an old pulse; confirming trades matters more
             log.warning("the heartbeat cannot be written", reason=error.strerror)
-        await asyncio.sleep(PULSE_SECONDS)
+        await asyncio.sleep(HEARTBEAT_SECONDS)
 
 
-def read_pulse(folder: Path) -> Heartbeat | None:
+def read_heartbeat(folder: Path) -> Heartbeat | None:
     """The last heartbeat in `folder`; None where there is none."""
     try:
-        return Heartbeat.model_validate_json((folder / PULSE_FILE).read_bytes())
+        return Heartbeat.model_validate_json((folder / HEARTBEAT_FILE).read_bytes())
     except (OSError, ValidationError):
         return None
 
 
-def forget_pulse(folder: Path) -> None:
+def delete_heartbeat(folder: Path) -> None:
     """Delete a stopped node's heartbeat file, or the next node would appear to hang at its start."""
-    (folder / PULSE_FILE).unlink(missing_ok=True)
+    (folder / HEARTBEAT_FILE).unlink(missing_ok=True)
 
 
 def _write(path: Path, pulse: Heartbeat) -> None:
@@ -139,7 +139,7 @@ def _write(path: Path, pulse: Heartbeat) -> None:
     part.replace(path)
 
 
-def sessions_of(links: Mapping[str, Link], refused: Iterable[RefusedLogon] = ()) -> ConnectedSessions:
+def collect_sessions(links: Mapping[str, Link], refused: Iterable[RefusedLogon] = ()) -> ConnectedSessions:
     """Collect the client sessions of all links. refused: logons refused elsewhere, as by the API."""
     found = [link for link in links.values() if isinstance(link, SessionLink)]
     return ConnectedSessions(

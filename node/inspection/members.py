@@ -6,20 +6,26 @@ from collections.abc import Iterator, Sequence
 from zoneinfo import ZoneInfo
 
 from adapters.messages import CodedText
-from node.base.printed import PrintedModel
-from node.ledger.block import archived_block
-from node.network.act import Joint
-from node.network.act_words import SHORT_DIGITS, in_words
-from node.register.ledger_time import Clock, last_words, machine_clock, moment, stored_time
-from node.register.register import Register
-from node.store.store import each
+from node.base.output_model import OutputModel
+from node.ledger.block import parse_archived_block
+from node.network.act import JointStatement
+from node.network.act_descriptions import SHORT_DIGITS, describe_act
+from node.register.ledger_time import (
+    MicrosecondClock,
+    from_microseconds,
+    machine_clock,
+    read_last_block_times,
+    read_ledger_time,
+)
+from node.register.state import NetworkState
+from node.store.store import fetch_all
 
 EXPIRES_DAYS_MIN = 30
 AHEAD_SECONDS_MAX = 10.0
 STANDING_SECONDS_MAX = 60.0  # longer than a member's restart
 
 
-class MemberStanding(PrintedModel):
+class MemberStatus(OutputModel):
     """A member's block and checkpoint status. last_block: by its own clock. blocks: its valid blocks.
 
     signed_size: the largest ledger size that it has signed. agrees: this node has the same ledger at that
@@ -34,7 +40,7 @@ class MemberStanding(PrintedModel):
     lag: int | None
 
 
-class Expiry(PrintedModel):
+class Expiry(OutputModel):
     """A delegation, or a series of announced day keys, that expires soon."""
 
     institution: str
@@ -42,18 +48,20 @@ class Expiry(PrintedModel):
     last_day: datetime.date
 
 
-def members(connection: sqlite3.Connection, register: Register, size: int) -> tuple[MemberStanding, ...]:
+def list_member_statuses(
+    connection: sqlite3.Connection, register: NetworkState, size: int
+) -> tuple[MemberStatus, ...]:
     """Return the status of every member, for a ledger of `size` entries."""
     return tuple(_member(connection, member.sp, size) for member in register.now.members)
 
 
-def agreed_size(standing: tuple[MemberStanding, ...]) -> int | None:
+def agreed_size(standing: tuple[MemberStatus, ...]) -> int | None:
     """Return the ledger size up to which all members' checkpoints agree with this node, or None."""
     sizes = [member.signed_size for member in standing if member.agrees]
     return min(size for size in sizes if size is not None) if len(sizes) == len(standing) and sizes else None
 
 
-def expiries(register: Register, sp: str, today: datetime.date) -> Iterator[Expiry]:
+def list_expiries(register: NetworkState, sp: str, today: datetime.date) -> Iterator[Expiry]:
     """Yield this SP's delegations that expire within 30 days, and day keys missing for tomorrow."""
     for institution in register.now.institutions:
         own = next((d for d in institution.delegations if d.sp == sp), None)
@@ -61,27 +69,27 @@ def expiries(register: Register, sp: str, today: datetime.date) -> Iterator[Expi
             continue
         if own.until is not None and own.until <= today + datetime.timedelta(days=EXPIRES_DAYS_MIN):
             yield Expiry(institution=institution.lei, what="delegation", last_day=own.until)
-        announced = max(register.announced(institution.lei, sp), default=None)
+        announced = max(register.announced_days(institution.lei, sp), default=None)
         if announced is not None and announced <= today:
             yield Expiry(institution=institution.lei, what="announced keys", last_day=announced)
 
 
-def open_votes(register: Register, sp: str) -> Iterator[str]:
+def list_open_votes(register: NetworkState, sp: str) -> Iterator[str]:
     """Describe each proposal on which an SP has yet to vote, with its id and supporters."""
     for one in register.proposals.open if register.is_member(sp) else ():
-        if not isinstance(one.act, Joint) and sp not in one.said:
-            yield f"{one.id[:SHORT_DIGITS]}: {in_words(one.act)}, wanted by {', '.join(sorted(one.said))}"
+        if not isinstance(one.act, JointStatement) and sp not in one.said:
+            yield f"{one.id[:SHORT_DIGITS]}: {describe_act(one.act)}, wanted by {', '.join(sorted(one.said))}"
 
 
-def _member(connection: sqlite3.Connection, sp: str, size: int) -> MemberStanding:
+def _member(connection: sqlite3.Connection, sp: str, size: int) -> MemberStatus:
     block = connection.execute(
         "SELECT seq, block FROM archive WHERE sp = ? AND fault IS NULL ORDER BY seq DESC LIMIT 1", (sp,)
     ).fetchone()
-    signed = each(
+    signed = fetch_all(
         connection, "SELECT size, agrees FROM checkpoint WHERE sp = ? ORDER BY size DESC LIMIT 1", sp
     )
-    made = archived_block(block[1]).time if block is not None else None
-    return MemberStanding(
+    made = parse_archived_block(block[1]).time if block is not None else None
+    return MemberStatus(
         sp=sp,
         blocks=block[0] if block is not None else 0,
         last_block=datetime.datetime.fromtimestamp(made / 1_000_000, datetime.UTC) if made else None,
@@ -91,7 +99,7 @@ def _member(connection: sqlite3.Connection, sp: str, size: int) -> MemberStandin
     )
 
 
-class TimeStanding(PrintedModel):
+class LedgerTimeStatus(OutputModel):
     """Ledger time (`at`; see node.register.ledger_time) compared with this node's clock.
 
     lag_seconds: how far this clock is ahead; it grows while the ledger is idle, and is far below zero if a
@@ -106,14 +114,17 @@ class TimeStanding(PrintedModel):
     fast: tuple[str, ...] = ()
 
 
-def time_standing(
-    connection: sqlite3.Connection, members: Sequence[str], clock: Clock = machine_clock, own: str = ""
-) -> TimeStanding | None:
+def read_time_status(
+    connection: sqlite3.Connection,
+    members: Sequence[str],
+    clock: MicrosecondClock = machine_clock,
+    own: str = "",
+) -> LedgerTimeStatus | None:
     """Compare ledger time with this node's clock; None before the first block.
 
     members: all SPs. own: this node's SP, never listed as fast, since its clock has been corrected.
     """
-    told, words = stored_time(connection), last_words(connection)
+    told, words = read_ledger_time(connection), read_last_block_times(connection)
     if not told:
         return None
     now = clock()
@@ -125,10 +136,12 @@ def time_standing(
     others = tuple(sp for sp in fast if sp != own)
     later = [sp for sp in members if words.get(sp, 0) > told and sp not in fast]
     if max((words[sp] for sp in later), default=0) - told <= STANDING_SECONDS_MAX * 1_000_000:
-        return TimeStanding(at=moment(told), lag_seconds=lag, fast=others)
+        return LedgerTimeStatus(at=from_microseconds(told), lag_seconds=lag, fast=others)
     behind = tuple(sp for sp in members if sp not in later)
     needed = len(members) // 2 + 1 - len(later)
-    return TimeStanding(at=moment(told), lag_seconds=lag, held_back_by=behind, needed=needed, fast=others)
+    return LedgerTimeStatus(
+        at=from_microseconds(told), lag_seconds=lag, held_back_by=behind, needed=needed, fast=others
+    )
 
 
 def describe_expiry(expiry: Expiry) -> CodedText:
@@ -137,7 +150,7 @@ def describe_expiry(expiry: Expiry) -> CodedText:
     return CodedText(code, lei=expiry.institution, day=expiry.last_day)
 
 
-def time_findings(standing: TimeStanding | None, time_zone: str) -> Iterator[CodedText]:
+def time_findings(standing: LedgerTimeStatus | None, time_zone: str) -> Iterator[CodedText]:
     """Yield status findings for stalled ledger time and wrong clocks."""
     if standing is not None and standing.held_back_by:
         names = ", ".join(standing.held_back_by)

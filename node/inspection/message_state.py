@@ -7,7 +7,7 @@ from node.store import delivery_table
 ORDERED, ANSWERED = "ordered", "answered"
 
 
-def state_of_message(connection: sqlite3.Connection, source: str, client: str, raw: int, state: str) -> str:
+def read_message_state(connection: sqlite3.Connection, source: str, client: str, raw: int, state: str) -> str:
     """Return the state of the message `source`, given the `state` of the file that it came in."""
     if state != ORDERED:
         return state

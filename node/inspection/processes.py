@@ -7,15 +7,15 @@ from typing import Final
 
 import psutil
 
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 
 WRITER: Final = "writer"
-JUDGE: Final = "judge"
+MATCH_WORKER: Final = "judge"
 KINDS: Final = {
-    "node.judges.judge": JUDGE,
-    "node.inbound.reader": "reader",
-    "node.page.serving": "page",
-    "node.api.answering": "statistics",
+    "node.judges.match_worker": MATCH_WORKER,
+    "node.inbound.parse_worker": "reader",
+    "node.page.server": "page",
+    "node.api.query_worker": "statistics",
     "adapters.links.fix.engine": "FIX engine",
     "/data/mqtt/": "MQTT broker",
     "nats-server": "nats-server",
@@ -23,7 +23,7 @@ KINDS: Final = {
 """The role of a node's child process, by a substring of its command line."""
 
 
-class NodeProcess(PrintedModel):
+class NodeProcess(OutputModel):
     """A process of a running node, with its role and resident memory."""
 
     name: str
@@ -31,25 +31,27 @@ class NodeProcess(PrintedModel):
     memory_bytes: int
 
 
-def kind_of(command: Sequence[str]) -> str:
+def classify_process(command: Sequence[str]) -> str:
     """Return the role of a node's child process, from its command line."""
     line = " ".join(command)
     return next((kind for word, kind in KINDS.items() if word in line), "helper")
 
 
-def numbered(kind: str, number: int) -> str:
+def format_process_name(kind: str, number: int) -> str:
     """Name the nth process of a role. The first has no number, unless it is a match worker."""
-    return kind if number == 1 and kind != JUDGE else f"{kind} {number}"
+    return kind if number == 1 and kind != MATCH_WORKER else f"{kind} {number}"
 
 
-def processes_of(pid: int) -> Iterator[NodeProcess]:
+def list_processes(pid: int) -> Iterator[NodeProcess]:
     """Yield the daemon with this pid (the writer), then its child processes."""
     seen = Counter[str]()
     with suppress(psutil.Error):  # the node is stopping
         daemon = psutil.Process(pid)
         for process in (daemon, *daemon.children(recursive=True)):
             with suppress(psutil.Error):
-                kind = WRITER if process is daemon else kind_of(process.cmdline())
+                kind = WRITER if process is daemon else classify_process(process.cmdline())
                 seen[kind] += 1
                 memory = process.memory_info().rss
-                yield NodeProcess(name=numbered(kind, seen[kind]), pid=process.pid, memory_bytes=memory)
+                yield NodeProcess(
+                    name=format_process_name(kind, seen[kind]), pid=process.pid, memory_bytes=memory
+                )

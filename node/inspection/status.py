@@ -17,37 +17,43 @@ from adapters.messages import CodedText, code_of
 from canonical.result import Awaited
 from node.audit.nightly import read_report
 from node.audit.scrub import ScrubReport
-from node.base.printed import PrintedModel
-from node.clients.settings_files import contents, known_settings
-from node.contracts.waiting import ContractWait, NodeState, contract_findings, contract_wait, state_of
-from node.guard.state import GRAVE, GuardState
-from node.inbound.large_files import FileProgress, files_being_read
-from node.inspection.failed_backups import failure_of
-from node.inspection.heartbeat import Heartbeat, LedgerReading, OperatorAction, read_pulse
+from node.base.output_model import OutputModel
+from node.clients.settings_files import digest_settings_files, read_loaded_settings
+from node.contracts.matching_status import (
+    ContractWait,
+    NodeState,
+    derive_node_state,
+    find_matching_wait,
+    list_version_warnings,
+)
+from node.guard.state import GRAVE, WatchdogState
+from node.inbound.large_files import FileProgress, list_file_progress
+from node.inspection.failed_backups import find_backup_failure
+from node.inspection.heartbeat import CatchUpProgress, Heartbeat, OperatorAction, read_heartbeat
 from node.inspection.members import (
     Expiry,
-    MemberStanding,
-    TimeStanding,
+    LedgerTimeStatus,
+    MemberStatus,
     agreed_size,
     describe_expiry,
-    expiries,
-    members,
-    open_votes,
+    list_expiries,
+    list_member_statuses,
+    list_open_votes,
+    read_time_status,
     time_findings,
-    time_standing,
 )
-from node.inspection.processes import NodeProcess, processes_of
-from node.inspection.trades import count_trades, trades_awaiting
-from node.inspection.view import View
-from node.ledger.block import Block, archived_block
-from node.publishing.under_way import under_way
-from node.register.ledger_time import moment
+from node.inspection.processes import NodeProcess, list_processes
+from node.inspection.store_reader import StoreReader
+from node.inspection.trades import count_awaiting, count_trades
+from node.ledger.block import Block, parse_archived_block
+from node.publishing.unconfirmed_blocks import list_block_rows
+from node.register.ledger_time import from_microseconds
 from node.replica.replica import head
-from node.setup.data_folder import is_brought_back, is_running
-from node.store import delivery_table, said_table
+from node.setup.data_folder import is_fresh_from_backup, is_running
+from node.store import decrypted_table, delivery_table
 from node.store.alarms import active_alarms
-from node.store.part_table import waiting_since
-from node.store.store import STORE_FILE, each, setting
+from node.store.part_table import list_incomplete
+from node.store.store import STORE_FILE, fetch_all, read_setting
 
 SILENT_SECONDS_MAX = 15.0
 UNREAD_SECONDS_MAX = 60.0
@@ -55,7 +61,7 @@ UNDELIVERED_SECONDS_MAX = 900.0
 _NAMES_TOLD = 5
 
 
-class Queue(PrintedModel):
+class DeliveryQueue(OutputModel):
     """The state of one client's delivery queue.
 
     oldest: when the oldest waiting delivery was queued. held_back: deliveries that a backup node withholds
@@ -75,7 +81,7 @@ class Queue(PrintedModel):
         return CodedText("remedy_client_unreachable" if self.known else "remedy_client_removed")
 
 
-class StatusFinding(PrintedModel):
+class StatusFinding(OutputModel):
     """Something that needs attention. text: in English.
 
     code, parameters: of the text in the message catalogue. An alarm that an earlier release raised has none.
@@ -86,14 +92,14 @@ class StatusFinding(PrintedModel):
     parameters: dict[str, Any] = Field(default_factory=dict)
 
 
-class Alarm(StatusFinding):
+class StatusAlarm(StatusFinding):
     """An active alarm that needs an operator's attention, with the time it was raised."""
 
     about: str
     raised: datetime
 
 
-class Disk(PrintedModel):
+class DataDiskStatus(OutputModel):
     """The file system of the data folder, and the size of the store on it."""
 
     free_bytes: int
@@ -101,7 +107,7 @@ class Disk(PrintedModel):
     store_bytes: int
 
 
-class NodeStatus(PrintedModel):
+class NodeStatus(OutputModel):
     """A node's status, as `yakujo status` prints it.
 
     sequence: of the last block. size: ledger entries. root: their Merkle root. time: ledger time, None before
@@ -128,24 +134,24 @@ class NodeStatus(PrintedModel):
     sequence: int
     size: int
     root: str
-    time: TimeStanding | None
+    time: LedgerTimeStatus | None
     last_block: datetime | None
     last_block_sp: str | None
     agreed_size: int | None
-    members: tuple[MemberStanding, ...]
+    members: tuple[MemberStatus, ...]
     passed_over: int
     results: dict[str, int]
-    alarms: tuple[Alarm, ...]
-    disk: Disk
-    guard: GuardState | None
-    reading: LedgerReading | None = None
+    alarms: tuple[StatusAlarm, ...]
+    disk: DataDiskStatus
+    guard: WatchdogState | None
+    reading: CatchUpProgress | None = None
     last_scrub: ScrubReport | None
     expiring: tuple[Expiry, ...]
     outbox: int
     in_flight: bool
     arrivals: dict[str, int]
     refused_among_ordered: int = 0
-    deliveries: tuple[Queue, ...]
+    deliveries: tuple[DeliveryQueue, ...]
     sessions: tuple[SessionStatus, ...]
     refused_logons: tuple[RefusedLogon, ...] = ()
     operated: tuple[OperatorAction, ...] = ()
@@ -157,39 +163,41 @@ class NodeStatus(PrintedModel):
     coded_findings: tuple[StatusFinding, ...] = ()
 
 
-def status_of(view: View, wrong_files: Sequence[str] = (), *, is_brief: bool = False) -> NodeStatus:
+def read_node_status(
+    view: StoreReader, wrong_files: Sequence[str] = (), *, is_brief: bool = False
+) -> NodeStatus:
     """Collect the node's current status. wrong_files: errors in client files that it has not loaded.
 
     is_brief: skip the counts that scan the whole store, for frequent polling.
     """
     connection, folder, register = view.connection, view.settings.data_folder, view.register
-    pulse = read_pulse(folder) if (running := is_running(folder)) else None
+    pulse = read_heartbeat(folder) if (running := is_running(folder)) else None
     queues = _queues_of(view, is_brief=is_brief)
     at, last = head(connection), _last_block(view)
-    clock = time_standing(connection, [one.sp for one in register.now.members], own=view.settings.sp)
-    waits, expiring = contract_wait(connection, register.contracts, at.size), _expiring(view)
-    standing, alarms = members(connection, register, at.size), _alarms(connection)
+    clock = read_time_status(connection, [one.sp for one in register.now.members], own=view.settings.sp)
+    waits, expiring = find_matching_wait(connection, register.contracts, at.size), _expiring(view)
+    standing, alarms = list_member_statuses(connection, register, at.size), _alarms(connection)
     counted = _NOTHING_COUNTED if is_brief else _counted(view)
     findings = (
         *map(_finding, _pulse_findings(view, pulse, running=running)),
         *map(_finding, _settings_findings(view, pulse, wrong_files, running=running)),
         *(StatusFinding(text=one.text, code=one.code, parameters=one.parameters) for one in alarms),
         *map(_finding, chain(time_findings(clock, view.network.time_zone), map(describe_expiry, expiring))),
-        *map(_finding, chain(contract_findings(register, at.size), _store_findings(view, queues))),
+        *map(_finding, chain(list_version_warnings(register, at.size), _store_findings(view, queues))),
         *map(_finding, _waiting_findings(view, counted.get("without_sender", 0))),
     )
     return NodeStatus(
         sp=view.settings.sp,
-        network=setting(connection, "network") or view.network.id.hex(),
-        state=state_of(waits, running=running),
+        network=read_setting(connection, "network") or view.network.id.hex(),
+        state=derive_node_state(waits, running=running),
         waits=waits,
-        votes=tuple(open_votes(register, view.settings.sp)),
+        votes=tuple(list_open_votes(register, view.settings.sp)),
         running=running,
         sequence=at.sequence,
         size=at.size,
         root=at.root,
         time=clock,
-        last_block=moment(last.time) if last else None,
+        last_block=from_microseconds(last.time) if last else None,
         last_block_sp=last.sp if last else None,
         agreed_size=agreed_size(standing),
         members=standing,
@@ -199,9 +207,9 @@ def status_of(view: View, wrong_files: Sequence[str] = (), *, is_brief: bool = F
         last_scrub=read_report(folder),
         expiring=expiring,
         outbox=_count(connection, "outbox"),
-        in_flight=bool(under_way(connection)),
+        in_flight=bool(list_block_rows(connection)),
         deliveries=queues,
-        files=tuple(files_being_read(connection)),
+        files=tuple(list_file_progress(connection)),
         **_of_heartbeat(pulse),
         **counted,
         findings=tuple(one.text for one in findings),
@@ -212,7 +220,7 @@ def status_of(view: View, wrong_files: Sequence[str] = (), *, is_brief: bool = F
 _NOTHING_COUNTED: dict[str, Any] = {"results": {}, "arrivals": {}, "trades": {}}
 
 
-def _counted(view: View) -> dict[str, Any]:
+def _counted(view: StoreReader) -> dict[str, Any]:
     """Return the counts that scan the whole store."""
     results = "SELECT finality, COUNT(*) FROM decided GROUP BY finality ORDER BY finality"
     return {
@@ -225,23 +233,23 @@ def _counted(view: View) -> dict[str, Any]:
 def _of_arrivals(connection: sqlite3.Connection) -> dict[str, Any]:
     return {
         "arrivals": _by(connection, "SELECT state, COUNT(*) FROM raw GROUP BY state"),
-        "refused_among_ordered": delivery_table.count_refused_among_ordered(connection),
+        "refused_among_ordered": delivery_table.count_rejected_among_ordered(connection),
     }
 
 
-def _of_trades(view: View) -> dict[str, Any]:
+def _of_trades(view: StoreReader) -> dict[str, Any]:
     connection = view.connection
-    awaiting = trades_awaiting(connection, Awaited.TRUST_BANK)
+    awaiting = count_awaiting(connection, Awaited.TRUST_BANK)
     return {
         "trades": count_trades(connection),
         "awaiting_trust_bank": awaiting,
-        "without_sender": said_table.count_open_without_sender(connection, view.settings.sp),
+        "without_sender": decrypted_table.count_open_without_sender(connection, view.settings.sp),
     }
 
 
-def _expiring(view: View) -> tuple[Expiry, ...]:
+def _expiring(view: StoreReader) -> tuple[Expiry, ...]:
     today = datetime.now(ZoneInfo(view.network.time_zone)).date()
-    return tuple(expiries(view.register, view.settings.sp, today))
+    return tuple(list_expiries(view.register, view.settings.sp, today))
 
 
 def _of_heartbeat(pulse: Heartbeat | None) -> dict[str, Any]:
@@ -249,14 +257,18 @@ def _of_heartbeat(pulse: Heartbeat | None) -> dict[str, Any]:
     told = {name: getattr(pulse, name, ()) for name in ("sessions", "refused_logons", "operated")}
     silent_seconds = round(time.time() - pulse.written, 1) if pulse else None
     own = {name: getattr(pulse, name, None) for name in ("pid", "guard", "reading")}
-    processes = tuple(processes_of(pulse.pid)) if pulse else ()
+    processes = tuple(list_processes(pulse.pid)) if pulse else ()
     return {**told, **own, "silent_seconds": silent_seconds, "processes": processes}
 
 
-def _alarms(connection: sqlite3.Connection) -> tuple[Alarm, ...]:
+def _alarms(connection: sqlite3.Connection) -> tuple[StatusAlarm, ...]:
     return tuple(
-        Alarm(
-            about=one.key, text=one.text, raised=moment(one.raised), code=one.code, parameters=one.parameters
+        StatusAlarm(
+            about=one.key,
+            text=one.text,
+            raised=from_microseconds(one.raised),
+            code=one.code,
+            parameters=one.parameters,
         )
         for one in active_alarms(connection)
     )
@@ -266,44 +278,46 @@ def _finding(text: CodedText) -> StatusFinding:
     return StatusFinding(text=text, **code_of(text))
 
 
-def _disk(folder: Path) -> Disk:
+def _disk(folder: Path) -> DataDiskStatus:
     usage = shutil.disk_usage(folder)
     size = sum(path.stat().st_size for path in folder.glob(f"{STORE_FILE}*"))
     used = round(100 * (usage.total - usage.free) / usage.total, 1)
-    return Disk(free_bytes=usage.free, used_percent=used, store_bytes=size)
+    return DataDiskStatus(free_bytes=usage.free, used_percent=used, store_bytes=size)
 
 
-def _last_block(view: View) -> Block | None:
+def _last_block(view: StoreReader) -> Block | None:
     row = view.connection.execute(
         "SELECT block FROM archive WHERE fault IS NULL ORDER BY sequence DESC LIMIT 1"
     ).fetchone()
-    return archived_block(row[0]) if row else None
+    return parse_archived_block(row[0]) if row else None
 
 
-def _queues(connection: sqlite3.Connection) -> tuple[Queue, ...]:
+def _queues(connection: sqlite3.Connection) -> tuple[DeliveryQueue, ...]:
     return tuple(
-        Queue(client=name, waiting=waiting, delivered=had, held_back=held, oldest=at and moment(at))
+        DeliveryQueue(
+            client=name, waiting=waiting, delivered=had, held_back=held, oldest=at and from_microseconds(at)
+        )
         for name, waiting, had, held, at in delivery_table.count_queues(connection)
     )
 
 
-def _waiting_queues(connection: sqlite3.Connection) -> tuple[Queue, ...]:
+def _waiting_queues(connection: sqlite3.Connection) -> tuple[DeliveryQueue, ...]:
     """Return only the non-empty queues, using a partial index."""
     return tuple(
-        Queue(client=client, waiting=waiting, delivered=0, oldest=moment(oldest))
+        DeliveryQueue(client=client, waiting=waiting, delivered=0, oldest=from_microseconds(oldest))
         for client, waiting, oldest in delivery_table.count_waiting_queues(connection)
     )
 
 
-def _queues_of(view: View, *, is_brief: bool) -> tuple[Queue, ...]:
+def _queues_of(view: StoreReader, *, is_brief: bool) -> tuple[DeliveryQueue, ...]:
     names = {client.name for client in view.settings.clients}
     found = _waiting_queues(view.connection) if is_brief else _queues(view.connection)
     return tuple(one.model_copy(update={"known": one.client in names}) for one in found)
 
 
-def _pulse_findings(view: View, pulse: Heartbeat | None, *, running: bool) -> Iterator[CodedText]:
+def _pulse_findings(view: StoreReader, pulse: Heartbeat | None, *, running: bool) -> Iterator[CodedText]:
     settings = view.settings
-    if not running and is_brought_back(settings.data_folder):
+    if not running and is_fresh_from_backup(settings.data_folder):
         first = "restore" if len(view.register.now.members) > 1 else "rebuild"  # alone, nobody has the rest
         yield CodedText("finding_from_backup", command=first)
     elif not running:
@@ -322,27 +336,30 @@ def _pulse_findings(view: View, pulse: Heartbeat | None, *, running: bool) -> It
 
 
 def _settings_findings(
-    view: View, pulse: Heartbeat | None, wrong_files: Sequence[str], *, running: bool
+    view: StoreReader, pulse: Heartbeat | None, wrong_files: Sequence[str], *, running: bool
 ) -> Iterator[CodedText]:
     """Yield findings for errors in the settings, and for changes not yet loaded."""
     yield from (CodedText("finding_wrong_file", reason=one) for one in wrong_files)
     if wrong_files:
         yield CodedText("finding_wrong_files_running" if running else "finding_wrong_files_stopped")
-    node = known_settings(view.settings.data_folder)
+    node = read_loaded_settings(view.settings.data_folder)
     if pulse is None or node is None or node.pid != pulse.pid:
         return
-    now = contents(view.settings)
+    now = digest_settings_files(view.settings)
     changed = sorted({Path(file).name for file, _ in now.items() ^ node.files.items()})
     if changed and not wrong_files:
         yield CodedText("finding_needs_reload", files=", ".join(changed[:_NAMES_TOLD]))
     yield from (CodedText("finding_needs_restart", reason=one) for one in node.needs_restart)
 
 
-def _store_findings(view: View, queues: tuple[Queue, ...]) -> Iterator[CodedText]:
+def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Iterator[CodedText]:
     connection, now = view.connection, datetime.now(UTC)
-    yield from failure_of(view.settings.data_folder, view.network.time_zone)
+    yield from find_backup_failure(view.settings.data_folder, view.network.time_zone)
     row = connection.execute("SELECT MIN(received) FROM raw WHERE state = 'stored'").fetchone()
-    if row[0] is not None and (waits := (now - moment(row[0])).total_seconds()) > UNREAD_SECONDS_MAX:
+    if (
+        row[0] is not None
+        and (waits := (now - from_microseconds(row[0])).total_seconds()) > UNREAD_SECONDS_MAX
+    ):
         yield CodedText("finding_unread", seconds=round(waits))
     if unwritten := _by(connection, "SELECT client, COUNT(*) FROM unwritten GROUP BY client"):
         yield CodedText("finding_unwritten", count=sum(unwritten.values()), clients=", ".join(unwritten))
@@ -358,11 +375,11 @@ def _store_findings(view: View, queues: tuple[Queue, ...]) -> Iterator[CodedText
             )
 
 
-def _waiting_findings(view: View, without_sender: int) -> Iterator[CodedText]:
+def _waiting_findings(view: StoreReader, without_sender: int) -> Iterator[CodedText]:
     """Yield findings for trades with overdue parts or an unknown sending client."""
-    now, waiting = datetime.now(UTC), waiting_since(view.connection)
+    now, waiting = datetime.now(UTC), list_incomplete(view.connection)
     for client in view.settings.clients:
-        since = {key: moment(last) for (name, _, key), last in waiting if name == client.name}
+        since = {key: from_microseconds(last) for (name, _, key), last in waiting if name == client.name}
         late = {
             key: at for key, at in since.items() if (now - at).total_seconds() > client.missing_after_seconds
         }
@@ -386,4 +403,4 @@ def _count(connection: sqlite3.Connection, what: str) -> int:
 
 
 def _by(connection: sqlite3.Connection, query: str) -> dict[str, int]:
-    return {row[0]: row[1] for row in each(connection, query)}
+    return {row[0]: row[1] for row in fetch_all(connection, query)}

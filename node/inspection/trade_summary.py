@@ -16,11 +16,11 @@ from canonical.contracts.facade import Half, Trade, Values, trade_key
 from canonical.message import Role
 from canonical.result import Result, TradeStatus
 from canonical.trade import Side
-from node.contracts.results import UNKNOWN
-from node.history.own_names import own_names
-from node.history.trade_results import Progress, find_last, has_results, read_progress
+from node.contracts.finality import UNKNOWN
+from node.history.own_references import find_own_references
+from node.history.trade_results import TradeProgress, find_last, has_results, read_progress
 from node.inspection.half_outline import HalfOutline, read_halves
-from node.store.store import each
+from node.store.store import fetch_all
 
 OPEN = (
     TradeStatus.UNMATCHED,
@@ -35,7 +35,7 @@ _DECIDED = (
     "SELECT position, finality, contract FROM decided WHERE position IN (SELECT value FROM json_each(?))"
 )
 _COUNT_NO_LONE_FUNDS = ("matching/1:", "matching/2:")
-_UNMATCHED = Progress(TradeStatus.UNMATCHED, None, 0, 0)
+_UNMATCHED = TradeProgress(TradeStatus.UNMATCHED, None, 0, 0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,23 +101,25 @@ def read_trades(
 
 def is_lost(connection: sqlite3.Connection, half: Half) -> bool:
     """Return whether a trade's status is unknown because it rests on a destroyed day. half: its first."""
-    decided = each(connection, _DECIDED, json.dumps([half.opened]))
+    decided = fetch_all(connection, _DECIDED, json.dumps([half.opened]))
     return not half.agreed and any(finality == UNKNOWN for _, finality, _ in decided)
 
 
-def _read_own_progress(connection: sqlite3.Connection, name: str) -> Progress:
+def _read_own_progress(connection: sqlite3.Connection, name: str) -> TradeProgress:
     """Return a trade's progress according to this node's matching state."""
-    for (text,) in each(connection, "SELECT value FROM state WHERE key = ?", trade_key(name)):
+    for (text,) in fetch_all(connection, "SELECT value FROM state WHERE key = ?", trade_key(name)):
         trade = Trade.model_validate_json(text)
-        return Progress(trade.status, None, trade.matched, len(trade.funds))
+        return TradeProgress(trade.status, None, trade.matched, len(trade.funds))
     return _UNMATCHED
 
 
 def _summarize_all(
-    connection: sqlite3.Connection, trades: Sequence[tuple[HalfOutline, ...]], progress: dict[str, Progress]
+    connection: sqlite3.Connection,
+    trades: Sequence[tuple[HalfOutline, ...]],
+    progress: dict[str, TradeProgress],
 ) -> list[StoredTrade]:
     positions = json.dumps([halves[0].opened for halves in trades])
-    openings = {position: rest for position, *rest in each(connection, _DECIDED, positions)}
+    openings = {position: rest for position, *rest in fetch_all(connection, _DECIDED, positions)}
     found = []
     for halves in trades:
         first = halves[0]
@@ -136,7 +138,7 @@ def _summarize_all(
     return found
 
 
-def _without_results(connection: sqlite3.Connection, first: HalfOutline) -> Progress:
+def _without_results(connection: sqlite3.Connection, first: HalfOutline) -> TradeProgress:
     """Return the progress of a trade without a released result.
 
     An agreed trade loses its results if they name a side whose day is destroyed; it stays agreed.
@@ -147,7 +149,7 @@ def _without_results(connection: sqlite3.Connection, first: HalfOutline) -> Prog
 
 
 def _summarize_cancelled(connection: sqlite3.Connection, last: Result) -> StoredTrade:
-    progress = Progress(last.status, last.position, 0, 0)
+    progress = TradeProgress(last.status, last.position, 0, 0)
     said = [(one.author, one.reference, one.raw) for one in last.block.sources]
     return StoredTrade(_summarize(connection, last, progress, said, {}), ())
 
@@ -155,7 +157,7 @@ def _summarize_cancelled(connection: sqlite3.Connection, last: Result) -> Stored
 def _summarize(
     connection: sqlite3.Connection,
     origin: HalfOutline | Result,
-    progress: Progress,
+    progress: TradeProgress,
     said: Sequence[tuple[Role, str, str]],
     block: Values,
 ) -> TradeSummary:
@@ -184,6 +186,6 @@ def _summarize(
         changed=progress.changed,
         funds_matched=progress.funds_matched,
         funds_total=progress.funds_total,
-        broker_references=tuple(own_names(connection, name, Role.BROKER, brokers)),
-        investor_references=tuple(own_names(connection, name, Role.INVESTOR, investors)),
+        broker_references=tuple(find_own_references(connection, name, Role.BROKER, brokers)),
+        investor_references=tuple(find_own_references(connection, name, Role.INVESTOR, investors)),
     )

@@ -15,28 +15,36 @@ from canonical.contracts.facade import Half, Trade, half_key, trade_key
 from canonical.result import Receipt, Rejection, Result
 from canonical.settlement.identifiers import uti_of
 from canonical.submission import SUBMISSION
-from node.clients.sent_sheet import digest_of_list, opened
-from node.clients.staff_acts import in_words
-from node.contracts.waiting import ContractWait, contract_wait
-from node.history.short_references import messages_called
+from node.clients.action_origins import describe_action_origin
+from node.clients.stored_upload import digest_upload_file, unpack_upload
+from node.contracts.matching_status import ContractWait, find_matching_wait
+from node.history.short_references import find_aliased_references
 from node.history.trade_results import iter_results
-from node.inbound.large_files import files_being_read
-from node.inspection.losses import with_losses
-from node.inspection.message_state import state_of_message
-from node.inspection.passed_over_fields import with_passed_over
-from node.inspection.people_acts import acts_about
-from node.inspection.trace_parts import Arrived, Delivered, LedgerPlace, Said, SettlingFund, Trace, excerpt
-from node.inspection.trades import partner_of, trade_row, trades_of, trades_of_source
-from node.inspection.view import View
-from node.ledger.block import archived_block
-from node.outbound.explanations import explainable
-from node.register.ledger_time import moment
-from node.register.stored import corrections_of
+from node.inbound.large_files import list_file_progress
+from node.inspection.ignored_fields import add_ignored_fields
+from node.inspection.lost_fields import add_lost_fields
+from node.inspection.message_state import read_message_state
+from node.inspection.store_reader import StoreReader
+from node.inspection.trace_models import (
+    FundSettlement,
+    LedgerLocation,
+    Trace,
+    TracedArrival,
+    TracedDelivery,
+    TracedMessage,
+    excerpt,
+)
+from node.inspection.trades import find_near_match, find_source_trades, find_trade_ids, read_trade_row
+from node.inspection.user_activity import list_trade_activity
+from node.ledger.block import parse_archived_block
+from node.outbound.explanations import drop_broken_diagnosis
+from node.register.ledger_time import from_microseconds
+from node.register.replay import list_corrections
 from node.replica.replica import head
-from node.settlement.shown import settling
-from node.store import delivery_table, outcome_table, said_table
+from node.settlement.fund_status import list_settlement_statuses
+from node.store import decrypted_table, delivery_table, outcome_table
 from node.store.set_aside import WorkItem, WorkKind, list_dismissed, list_failed
-from node.store.store import each
+from node.store.store import fetch_all
 
 FOUND_BY_TEXT_MAX = 20
 _DIGEST = re.compile(r"[0-9a-f]{64}")
@@ -44,34 +52,34 @@ _IN_WORDS = re.compile(rb"[0-9A-Za-z_-]")  # what references are made of; behind
 NUMBER = re.compile(r"[0-9]{1,16}")  # an entry or arrival number that fits an SQLite integer
 
 
-class NotFoundError(YakujoError):
+class TraceNotFoundError(YakujoError):
     """Raised when nothing in the store has the reference or id to trace."""
 
 
-def trace(view: View, asked: str) -> Trace:
-    """Build the trace of a reference or id. Raises NotFoundError if nothing matches."""
-    asked = as_text(asked)
+def trace(view: StoreReader, asked: str) -> Trace:
+    """Build the trace of a reference or id. Raises TraceNotFoundError if nothing matches."""
+    asked = escape_non_utf8(asked)
     if not asked.strip():
-        raise NotFoundError("give a reference, or the id of a trade or a delivery")
+        raise TraceNotFoundError("give a reference, or the id of a trade or a delivery")
     view.connection.create_function("names", 2, _names, deterministic=True)
     sources = dict.fromkeys(_named(view, asked))
-    about = [name for source in sources for name in trades_of_source(view, source)]
-    names = list(dict.fromkeys([*trades_of(view, asked), *about]))
-    rows = [row for name in names if (row := trade_row(view, name)) is not None]
+    about = [name for source in sources for name in find_source_trades(view, source)]
+    names = list(dict.fromkeys([*find_trade_ids(view, asked), *about]))
+    rows = [row for name in names if (row := read_trade_row(view, name)) is not None]
     for name in names:
         sources |= dict.fromkeys(_sources_of(view, name))
-    waits = contract_wait(view.connection, view.register.contracts, head(view.connection).size)
-    sources |= dict.fromkeys([*_on_its_way(view, asked), *_never_ordered(view, asked)])
+    waits = find_matching_wait(view.connection, view.register.contracts, head(view.connection).size)
+    sources |= dict.fromkeys([*_find_pending(view, asked), *_never_ordered(view, asked)])
     failed = [one.item for one in list_failed(view.connection)]
     held = [item for item in failed if item.kind is WorkKind.MATCHING]
     sources |= dict.fromkeys(item.source for item in held if asked == f"position:{item.position}")
     if waits is not None or held:
         sources |= dict.fromkeys(
-            said_table.undecided_naming(view.connection, asked.encode(), FOUND_BY_TEXT_MAX)
+            decrypted_table.search_undecided(view.connection, asked.encode(), FOUND_BY_TEXT_MAX)
         )
     words = (asked, *(r for row in rows for r in (*row.broker_references, *row.investor_references)))
     messages = sorted((m for s in sources for m in _messages(view, s, words)), key=_when)
-    messages = with_losses(view, with_passed_over(view, messages))
+    messages = add_lost_fields(view, add_ignored_fields(view, messages))
     if not messages:
         text = (
             f"nothing here has the reference or id {asked!r}: give a reference, or the id of a trade or a "
@@ -79,16 +87,20 @@ def trace(view: View, asked: str) -> Trace:
         )
         undecided = f". {_not_yet(waits)}: this node cannot search those yet" if waits else ""
         undecided += "".join(f". An error has set aside {item.subject}" for item in held)
-        raise NotFoundError(f"{text}{undecided}{_not_read_yet(view)}")
-    results = [explainable(result, view.report_error) for name in names for result in _results(view, name)]
+        raise TraceNotFoundError(f"{text}{undecided}{_not_read_yet(view)}")
+    results = [
+        drop_broken_diagnosis(result, view.report_error) for name in names for result in _results(view, name)
+    ]
     return Trace(
         asked=asked,
         trades=tuple(rows),
         messages=tuple(messages),
         results=tuple(results),
         waits=waits,
-        people=acts_about(view, _with_halves(view, names)),
-        partners={row.trade: found for row in rows if (found := partner_of(view, row.trade)) is not None},
+        people=list_trade_activity(view, _with_halves(view, names)),
+        partners={
+            row.trade: found for row in rows if (found := find_near_match(view, row.trade)) is not None
+        },
         settling=tuple(one for row in rows for one in _settling(view, row.trade)),
         utis=_utis(view, results),
         set_aside=tuple(_set_aside(view, failed, names, messages)),
@@ -96,7 +108,7 @@ def trace(view: View, asked: str) -> Trace:
 
 
 def _set_aside(
-    view: View, failed: Iterable[WorkItem], trades: Collection[str], messages: Sequence[Said]
+    view: StoreReader, failed: Iterable[WorkItem], trades: Collection[str], messages: Sequence[TracedMessage]
 ) -> Iterator[str]:
     """Describe the work about some trades and messages that waits for a retry."""
     sources = {said.source for said in messages}
@@ -111,11 +123,11 @@ def _set_aside(
             yield f"dismissed: {item.subject} has failed, and people instruct the custodian by hand"
 
 
-def _settling(view: View, trade: str) -> Iterator[SettlingFund]:
+def _settling(view: StoreReader, trade: str) -> Iterator[FundSettlement]:
     """Yield the settlement status of a trade's funds, for the sides that this node serves."""
     for lei in sorted(view.register.served_by(view.settings.sp)):
-        for one in settling(view.connection, lei, trade):
-            yield SettlingFund(
+        for one in list_settlement_statuses(view.connection, lei, trade):
+            yield FundSettlement(
                 institution=view.name_of(lei),
                 trade=trade,
                 account=one.account,
@@ -133,7 +145,7 @@ def _settling(view: View, trade: str) -> Iterator[SettlingFund]:
             )
 
 
-def _utis(view: View, results: Iterable[Result]) -> dict[str, dict[str, str]]:
+def _utis(view: StoreReader, results: Iterable[Result]) -> dict[str, dict[str, str]]:
     """Return each fund's unique trade identifier, by trade and account."""
     found: dict[str, dict[str, str]] = {}
     for result in results:
@@ -144,14 +156,14 @@ def _utis(view: View, results: Iterable[Result]) -> dict[str, dict[str, str]]:
     return found
 
 
-def _with_halves(view: View, names: Iterable[str]) -> list[str]:
+def _with_halves(view: StoreReader, names: Iterable[str]) -> list[str]:
     """Trades, and the halves that they were before they were paired."""
     query = "SELECT json_extract(value, '$.other') FROM state WHERE key = ?"
     others = (other for name in names for other in _column(view, query, half_key(name)) if other)
     return list(dict.fromkeys([*names, *others]))
 
 
-def said_about(view: View, trade: str, words: tuple[str, ...] = ()) -> list[Said]:
+def list_trade_messages(view: StoreReader, trade: str, words: tuple[str, ...] = ()) -> list[TracedMessage]:
     """List both sides' messages about a trade, in order. words: select the lines of excerpts."""
     sources = dict.fromkeys(_sources_of(view, trade))
     return sorted((said for source in sources for said in _messages(view, source, words)), key=_when)
@@ -172,42 +184,42 @@ def _not_yet(waits: ContractWait) -> str:
     return f"{waits.text}, so {waits.submissions} submissions wait"
 
 
-def _not_read_yet(view: View) -> str:
+def _not_read_yet(view: StoreReader) -> str:
     """Name the files still being read, which may hold the message."""
-    files = files_being_read(view.connection)
+    files = list_file_progress(view.connection)
     told = ", ".join(f"{file.name} ({file.stored:,} of {file.rows:,} rows)" for file in files)
     return f". It may be in a file that is still being read: {told}" if told else ""
 
 
-def as_text(typed: str) -> str:
+def escape_non_utf8(typed: str) -> str:
     """Escape the non-UTF-8 bytes in user input, so that it can be passed to SQLite."""
     return typed.encode(errors="backslashreplace").decode()
 
 
-def _named(view: View, asked: str) -> Iterator[str]:
+def _named(view: StoreReader, asked: str) -> Iterator[str]:
     """The sources that `asked` names directly."""
     what, _, number = asked.partition(":")
     if what == "position" and NUMBER.fullmatch(number):
-        yield from (row.source for row in said_table.rows_at(view.connection, int(number)))
+        yield from (row.source for row in decrypted_table.rows_at(view.connection, int(number)))
     elif what == "raw" and NUMBER.fullmatch(number):
         yield from _of_raw(view, int(number))
     if (delivery := delivery_table.find(view.connection, asked)) is not None:
         yield delivery.source
-    yield from (row.source for row in said_table.rows_of(view.connection, asked))
+    yield from (row.source for row in decrypted_table.rows_for_message(view.connection, asked))
     if _DIGEST.fullmatch(asked):
         for raw in _column(view, "SELECT id FROM raw WHERE digest = ?", asked):
             yield from _of_raw(view, raw)
-    for name in (asked, *messages_called(view.connection, asked)):
-        yield from said_table.sources_called(view.connection, name)
+    for name in (asked, *find_aliased_references(view.connection, asked)):
+        yield from decrypted_table.find_sources(view.connection, name)
 
 
-def _of_raw(view: View, raw: int) -> list[str]:
+def _of_raw(view: StoreReader, raw: int) -> list[str]:
     """The sources in one arrival; its own digest where it was not even opened."""
     found = _column(view, "SELECT source FROM submission WHERE raw = ?", raw)
     return found or _column(view, "SELECT digest FROM raw WHERE id = ?", raw)
 
 
-def _sources_of(view: View, trade: str) -> Iterator[str]:
+def _sources_of(view: StoreReader, trade: str) -> Iterator[str]:
     """Yield the sources of all messages about a trade, from its results and the state."""
     for result in _results(view, trade):
         yield from (s.raw for s in (*result.block.sources, *(s for f in result.funds for s in f.sources)))
@@ -221,7 +233,7 @@ def _sources_of(view: View, trade: str) -> Iterator[str]:
             yield from (word.source.raw for word in one.words)
 
 
-def _on_its_way(view: View, asked: str) -> Iterator[str]:
+def _find_pending(view: StoreReader, asked: str) -> Iterator[str]:
     """Yield the sources of outbox submissions that contain the text `asked`."""
     query = (
         "SELECT json_extract(CAST(body AS TEXT), '$.source') FROM outbox"
@@ -230,9 +242,9 @@ def _on_its_way(view: View, asked: str) -> Iterator[str]:
     yield from _column(view, query, asked.encode(), FOUND_BY_TEXT_MAX)
 
 
-def _never_ordered(view: View, asked: str) -> Iterator[str]:
+def _never_ordered(view: StoreReader, asked: str) -> Iterator[str]:
     """Yield the sources of rejected, held or unread messages that contain the text `asked`."""
-    yield from delivery_table.refused_naming(view.connection, asked.encode(), FOUND_BY_TEXT_MAX)
+    yield from delivery_table.search_rejections(view.connection, asked.encode(), FOUND_BY_TEXT_MAX)
     for states in ("state IN ('answered', 'held')", "state = 'stored'"):  # as the indexes have it
         query = f"SELECT id FROM raw WHERE {states} AND names(bytes, ?) ORDER BY id DESC LIMIT ?"  # noqa: S608 - constants
         for raw in _column(view, query, asked.encode(), FOUND_BY_TEXT_MAX):
@@ -240,15 +252,15 @@ def _never_ordered(view: View, asked: str) -> Iterator[str]:
             if len(sources) == 1:
                 yield from sources
             else:  # of a file of many, those whose answer names it
-                yield from delivery_table.answered_naming(view.connection, asked.encode(), raw)
+                yield from delivery_table.search_answers(view.connection, asked.encode(), raw)
 
 
-def _messages(view: View, source: str, words: tuple[str, ...]) -> Iterator[Said]:
+def _messages(view: StoreReader, source: str, words: tuple[str, ...]) -> Iterator[TracedMessage]:
     """Yield a source's submission once per entry: it may have been sent through several SPs."""
     arrivals, deliveries = _arrivals(view, source, words), _deliveries(view, source, words)
-    rows = said_table.rows_of(view.connection, source)
+    rows = decrypted_table.rows_for_message(view.connection, source)
     for number, (position, sender, _, fault, submission, *_) in enumerate(rows):
-        yield Said(
+        yield TracedMessage(
             source=source,
             sender=view.name_of(sender),
             arrivals=arrivals,
@@ -262,19 +274,22 @@ def _messages(view: View, source: str, words: tuple[str, ...]) -> Iterator[Said]
         yield from _unordered(view, source, arrivals or _unopened(view, source, words), deliveries)
 
 
-def _unopened(view: View, source: str, words: tuple[str, ...]) -> tuple[Arrived, ...]:
+def _unopened(view: StoreReader, source: str, words: tuple[str, ...]) -> tuple[TracedArrival, ...]:
     """Find by digest the raw messages that are unread, or were rejected before parsing."""
     query = f"{_ARRIVAL} WHERE state <> 'ordered' AND digest = ? ORDER BY id"
-    return tuple(_arrived(row, words) for row in each(view.connection, query, source))
+    return tuple(_arrived(row, words) for row in fetch_all(view.connection, query, source))
 
 
 def _unordered(
-    view: View, source: str, arrivals: tuple[Arrived, ...], deliveries: tuple[Delivered, ...]
-) -> Iterator[Said]:
+    view: StoreReader,
+    source: str,
+    arrivals: tuple[TracedArrival, ...],
+    deliveries: tuple[TracedDelivery, ...],
+) -> Iterator[TracedMessage]:
     """Yield the trace of a message that did not reach the ledger."""
     for first in arrivals[:1]:
         lei = next((c.institution for c in view.settings.clients if c.name == first.client), None)
-        yield Said(
+        yield TracedMessage(
             source=source,
             sender=view.name_of(lei) or first.client,
             arrivals=arrivals,
@@ -289,36 +304,36 @@ def _unordered(
 _ARRIVAL = "SELECT raw.id, raw.client, origin, received, state, digest, bytes FROM raw"
 
 
-def _arrivals(view: View, source: str, words: tuple[str, ...]) -> tuple[Arrived, ...]:
+def _arrivals(view: StoreReader, source: str, words: tuple[str, ...]) -> tuple[TracedArrival, ...]:
     """The raw messages that a source came in with: one per client that sent it."""
     query = f"{_ARRIVAL} JOIN submission ON raw.id = raw WHERE source = ? ORDER BY raw.id"
-    found = (_arrived(row, words) for row in each(view.connection, query, source))
+    found = (_arrived(row, words) for row in fetch_all(view.connection, query, source))
     return tuple(
         one.model_copy(
-            update={"state": state_of_message(view.connection, source, one.client, one.id, one.state)}
+            update={"state": read_message_state(view.connection, source, one.client, one.id, one.state)}
         )
         for one in found
     )
 
 
-def _arrived(row: Any, words: tuple[str, ...]) -> Arrived:
-    _, raw = opened(row[6])
+def _arrived(row: Any, words: tuple[str, ...]) -> TracedArrival:
+    _, raw = unpack_upload(row[6])
     text, whole = excerpt(raw, words)
-    return Arrived(
+    return TracedArrival(
         id=row[0],
         client=row[1],
         origin=row[2],
-        received=moment(row[3]),
+        received=from_microseconds(row[3]),
         state=row[4],
-        digest=digest_of_list(row[6]) or row[5],
+        digest=digest_upload_file(row[6]) or row[5],
         bytes=len(raw),
         text=text,
         whole=whole,
-        act=in_words(row[2]),
+        act=describe_action_origin(row[2]),
     )
 
 
-def _place(view: View, position: int) -> LedgerPlace:
+def _place(view: StoreReader, position: int) -> LedgerLocation:
     """Binary-search for the block that holds an entry, to avoid reading large blocks."""
     last = view.connection.execute("SELECT MAX(sequence) FROM archive").fetchone()[0] or 0
 
@@ -328,39 +343,39 @@ def _place(view: View, position: int) -> LedgerPlace:
 
     sequence = bisect_right(range(1, last + 1), position, key=first)
     row = view.connection.execute("SELECT block FROM archive WHERE sequence = ?", (sequence,)).fetchone()
-    block = archived_block(row[0]) if row else None
-    return LedgerPlace(
+    block = parse_archived_block(row[0]) if row else None
+    return LedgerLocation(
         position=position,
         sequence=sequence or None,
         sp=block.sp if block else None,
         seq=block.seq if block else None,
-        time=moment(block.time) if block else None,
-        corrected=corrections_of(view.connection, position),
+        time=from_microseconds(block.time) if block else None,
+        corrected=list_corrections(view.connection, position),
     )
 
 
-def _entry(view: View, position: int) -> Receipt | Rejection | None:
+def _entry(view: StoreReader, position: int) -> Receipt | Rejection | None:
     found = outcome_table.outcomes_at(view.connection, position)
     return next((outcome for outcome in found if not isinstance(outcome, Result)), None)
 
 
-def _results(view: View, trade: str) -> list[Result]:
+def _results(view: StoreReader, trade: str) -> list[Result]:
     return [*map(Result.model_validate_json, iter_results(view.connection, trade, unreleased=True))][::-1]
 
 
-def _deliveries(view: View, source: str, words: tuple[str, ...]) -> tuple[Delivered, ...]:
-    return tuple(_delivered(row, words) for row in delivery_table.all_about(view.connection, source))
+def _deliveries(view: StoreReader, source: str, words: tuple[str, ...]) -> tuple[TracedDelivery, ...]:
+    return tuple(_delivered(row, words) for row in delivery_table.list_for_message(view.connection, source))
 
 
-def _delivered(row: Any, words: tuple[str, ...]) -> Delivered:
+def _delivered(row: Any, words: tuple[str, ...]) -> TracedDelivery:
     text, whole = excerpt(row[6], words)
-    return Delivered(
+    return TracedDelivery(
         id=row[0],
         client=row[1],
         kind=row[2],
         status=row[3],
-        queued=moment(row[4]),
-        delivered=moment(row[5]) if row[5] and not row[7] else None,
+        queued=from_microseconds(row[4]),
+        delivered=from_microseconds(row[5]) if row[5] and not row[7] else None,
         held_back=row[7],
         bytes=len(row[6]),
         text=text,
@@ -368,23 +383,23 @@ def _delivered(row: Any, words: tuple[str, ...]) -> Delivered:
     )
 
 
-def _column(view: View, query: str, *values: object) -> list[Any]:
-    return [row[0] for row in each(view.connection, query, *values)]
+def _column(view: StoreReader, query: str, *values: object) -> list[Any]:
+    return [row[0] for row in fetch_all(view.connection, query, *values)]
 
 
-def _when(said: Said) -> tuple[bool, float]:
+def _when(said: TracedMessage) -> tuple[bool, float]:
     """Sort by ledger position, then messages without one by arrival time."""
     if said.place is not None:
         return False, said.place.position
     return True, said.arrivals[0].received.timestamp()
 
 
-def whole_bytes(view: View, found: Trace) -> Iterator[tuple[str, bytes]]:
+def iter_raw_files(view: StoreReader, found: Trace) -> Iterator[tuple[str, bytes]]:
     """Yield a file name and the full bytes of each raw message and delivery in a trace."""
     arrivals = {arrival.id: arrival for said in found.messages for arrival in said.arrivals}
     for arrival in arrivals.values():
         [raw] = _column(view, "SELECT bytes FROM raw WHERE id = ?", arrival.id)
-        yield f"raw-{arrival.id}-{arrival.client}", opened(raw)[1]
+        yield f"raw-{arrival.id}-{arrival.client}", unpack_upload(raw)[1]
     for delivery in (d for said in found.messages for d in said.deliveries):
         if (keys := delivery_table.find(view.connection, delivery.id)) is not None:
-            yield f"delivery-{delivery.id}", delivery_table.content_of(view.connection, keys.number)[2]
+            yield f"delivery-{delivery.id}", delivery_table.read_content(view.connection, keys.number)[2]

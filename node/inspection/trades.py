@@ -32,14 +32,14 @@ from canonical.result import (
     Waiting,
 )
 from canonical.trade import Side
-from node.base.printed import PrintedModel
-from node.contracts.agreed_before import agreed_before
-from node.history.own_names import own_names
-from node.history.short_references import messages_called
-from node.history.trade_results import find_last, find_standing, has_results
+from node.base.output_model import OutputModel
+from node.contracts.likely_corrections import agreed_before
+from node.history.own_references import find_own_references
+from node.history.short_references import find_aliased_references
+from node.history.trade_results import find_current_result, find_last, has_results
+from node.inspection.store_reader import StoreReader
 from node.inspection.trade_summary import StoredTrade, is_lost, read_trade
-from node.inspection.view import View
-from node.store.store import each
+from node.store.store import fetch_all
 
 UNMATCHED_BLOCK = BlockState(status=Status.UNMATCHED)
 
@@ -66,7 +66,7 @@ _TRADES = """
 """
 
 
-class TradeRow(PrintedModel):
+class TradeRow(OutputModel):
     """A trade as `yakujo trades` lists it.
 
     broker, investor: names. quantity, price: of the side that sent first. differing: the mismatched fields.
@@ -98,7 +98,7 @@ class TradeRow(PrintedModel):
 
 
 def list_trades(
-    view: View, statuses: Collection[TradeStatus] = (), reference: str | None = None, limit: int = 50
+    view: StoreReader, statuses: Collection[TradeStatus] = (), reference: str | None = None, limit: int = 50
 ) -> list[TradeRow]:
     """List trades with any of `statuses` (all if empty), the latest first.
 
@@ -106,23 +106,23 @@ def list_trades(
     """
     wanted = set(statuses or TradeStatus)
     if reference is not None:
-        rows = (trade_row(view, name) for name in trades_of(view, reference))
+        rows = (read_trade_row(view, name) for name in find_trade_ids(view, reference))
         return [row for row in rows if row is not None and row.status in wanted][:limit]
     query = (
         f"SELECT id FROM ({_TRADES}) WHERE status IN (SELECT value FROM json_each(?))"  # noqa: S608 - a constant
         " ORDER BY opened DESC LIMIT ?"
     )
-    found = each(view.connection, query, json.dumps([one.value for one in wanted]), limit)
-    return [row for (name,) in found if (row := trade_row(view, name)) is not None]
+    found = fetch_all(view.connection, query, json.dumps([one.value for one in wanted]), limit)
+    return [row for (name,) in found if (row := read_trade_row(view, name)) is not None]
 
 
 def count_trades(connection: sqlite3.Connection) -> dict[str, int]:
     """Return how many trades have each status, as this node has matched them."""
     query = f"SELECT status, COUNT(*) FROM ({_TRADES}) GROUP BY status ORDER BY status"  # noqa: S608 - a constant
-    return dict(each(connection, query))
+    return dict(fetch_all(connection, query))
 
 
-def trades_awaiting(connection: sqlite3.Connection, whom: Awaited) -> int:
+def count_awaiting(connection: sqlite3.Connection, whom: Awaited) -> int:
     """Count the trades on which both sides agree, but which wait for the third party `whom`."""
     query = f"""
         SELECT COUNT(*) FROM ({_TRADES}) AS trade WHERE status = 'PEND' AND ? = (
@@ -133,65 +133,69 @@ def trades_awaiting(connection: sqlite3.Connection, whom: Awaited) -> int:
     return int(count)
 
 
-def trades_of(view: View, reference: str, of: str = "") -> list[str]:
+def find_trade_ids(view: StoreReader, reference: str, of: str = "") -> list[str]:
     """Return the ids of the trades with a reference, short reference, alias or id, the latest first.
 
     of: search only this institution's messages, so that the timing reveals nothing about others.
     """
     if view.record(half_key(reference), Half) is not None:
-        return [trade_of_half(view, reference)]
+        return [resolve_trade_id(view, reference)]
     if has_results(view.connection, reference):
         return [reference]
     where = "(reference.reference = ?1 OR short = ?1) AND ?2 IN ('', reference.sender, counterparty)"
-    names = (reference, *messages_called(view.connection, reference))
+    names = (reference, *find_aliased_references(view.connection, reference))
     return list(dict.fromkeys(trade for name in names for trade in _trades_where(view, where, name, of)))
 
 
-def trades_of_source(view: View, source: str) -> list[str]:
+def find_source_trades(view: StoreReader, source: str) -> list[str]:
     """Return the ids of the trades that a client's message is about."""
     return _trades_where(view, "source = ?", source)
 
 
-def trades_after(view: View, position: int) -> list[str]:
+def list_trades_after(view: StoreReader, position: int) -> list[str]:
     """Return the ids of the trades with a message after a ledger position, the latest first."""
     return _trades_where(view, "position > ?", position)
 
 
-def _trades_where(view: View, where: str, *values: object) -> list[str]:
+def _trades_where(view: StoreReader, where: str, *values: object) -> list[str]:
     """The ids of the trades that the messages of some entries speak of; the latest first."""
     query = (
         "SELECT reference.sender, counterparty, kind, reference FROM reference JOIN said USING (position)"  # noqa: S608 - our own words
         f" WHERE {where} ORDER BY position DESC"
     )
-    rows = each(view.connection, query, *values)
+    rows = fetch_all(view.connection, query, *values)
     records = [_said_by(view, sender, other, Kind(kind), name) for sender, other, kind, name in rows]
     halves = dict.fromkeys(record.half for record in records if record is not None and record.half)
     told = (
         "SELECT trade FROM reference JOIN said USING (position) JOIN outcome USING (position)"  # noqa: S608 - as above
         f" WHERE {where} AND trade IS NOT NULL ORDER BY position DESC"
     )
-    names = [trade_of_half(view, half) for half in halves]
-    return list(dict.fromkeys([*names, *(name for (name,) in each(view.connection, told, *values))]))
+    names = [resolve_trade_id(view, half) for half in halves]
+    return list(dict.fromkeys([*names, *(name for (name,) in fetch_all(view.connection, told, *values))]))
 
 
-def message_record(view: View, between: str, role: Role, kind: Kind, reference: str) -> MessageRecord | None:
+def message_record(
+    view: StoreReader, between: str, role: Role, kind: Kind, reference: str
+) -> MessageRecord | None:
     """Return the matching state's record of one side's message, or None."""
     return message_of(lambda key: view.record(key, Messages), between, role, kind, reference)
 
 
-def _said_by(view: View, sender: str, counterparty: str, kind: Kind, reference: str) -> MessageRecord | None:
+def _said_by(
+    view: StoreReader, sender: str, counterparty: str, kind: Kind, reference: str
+) -> MessageRecord | None:
     role = view.register.now.by_lei[sender].role
     between = relationship(*((sender, counterparty) if role is Role.BROKER else (counterparty, sender)))
     return message_record(view, between, role, kind, reference)
 
 
-def trade_of_half(view: View, name: str) -> str:
+def resolve_trade_id(view: StoreReader, name: str) -> str:
     """Return the trade id for one side's half of a trade: the id of the earlier half."""
-    opening = opening_of(view, name)
+    opening = find_trade_start(view, name)
     return opening[1] if opening is not None else name
 
 
-def sides_of(view: View, name: str) -> tuple[str, str] | None:
+def find_parties(view: StoreReader, name: str) -> tuple[str, str] | None:
     """The LEIs of a trade's broker and investor; None where there is no such trade."""
     sides = "json_extract({0}, '$.broker'), json_extract({0}, '$.investor')"
     for query, key in (
@@ -204,7 +208,7 @@ def sides_of(view: View, name: str) -> tuple[str, str] | None:
     return None
 
 
-def opening_of(view: View, name: str) -> tuple[int, str] | None:
+def find_trade_start(view: StoreReader, name: str) -> tuple[int, str] | None:
     """Return the first ledger position and id of the trade that a half belongs to, or None."""
     half = _opened(view, name)
     if half is None:
@@ -214,25 +218,27 @@ def opening_of(view: View, name: str) -> tuple[int, str] | None:
     return min((opened, name), (other[0], paired)) if other is not None and paired else (opened, name)
 
 
-def _opened(view: View, name: str) -> tuple[int, str | None] | None:
+def _opened(view: StoreReader, name: str) -> tuple[int, str | None] | None:
     """Where a half was opened, and the one it is paired with: its figures, often many, are not read."""
     query = "SELECT json_extract(value, '$.opened'), json_extract(value, '$.other') FROM state WHERE key = ?"
     row = view.connection.execute(query, (half_key(name),)).fetchone()
     return (int(row[0]), row[1]) if row is not None else None
 
 
-def trade_row(view: View, name: str) -> TradeRow | None:
+def read_trade_row(view: StoreReader, name: str) -> TradeRow | None:
     """The trade with this id; None where there is none."""
     trade = read_trade(view.connection, name, unreleased=True)
     if trade is None:
         return None
     known = view.record(trade_key(name), Trade)
-    last, standing = (find(view.connection, name, unreleased=True) for find in (find_last, find_standing))
-    return row_of(view, trade, known.block if known is not None else UNMATCHED_BLOCK, last, standing)
+    last, standing = (
+        find(view.connection, name, unreleased=True) for find in (find_last, find_current_result)
+    )
+    return build_trade_row(view, trade, known.block if known is not None else UNMATCHED_BLOCK, last, standing)
 
 
-def row_of(
-    view: View, trade: StoredTrade, block: BlockState, last: Result | None, standing: Result | None
+def build_trade_row(
+    view: StoreReader, trade: StoredTrade, block: BlockState, last: Result | None, standing: Result | None
 ) -> TradeRow:
     """Build a trade's list row. last: its last result. standing: the last that compares the sides."""
     summary = trade.summary
@@ -241,7 +247,9 @@ def row_of(
 
     def references(role: Role, in_force: tuple[str, ...]) -> tuple[str, ...]:
         said = [(one.reference, one.raw) for one in block.sources if one.author is role]
-        return tuple(own_names(view.connection, summary.id, role, [*said, *((one, "") for one in in_force)]))
+        return tuple(
+            find_own_references(view.connection, summary.id, role, [*said, *((one, "") for one in in_force)])
+        )
 
     return TradeRow(
         trade=summary.id,
@@ -259,7 +267,7 @@ def row_of(
         currency=summary.currency,
         funds_matched=summary.funds_matched,
         funds_total=summary.funds_total,
-        differing=differing(summary.status, block, standing),
+        differing=list_mismatched_fields(summary.status, block, standing),
         broker_references=references(Role.BROKER, summary.broker_references),
         investor_references=references(Role.INVESTOR, summary.investor_references),
         opened=summary.opened,
@@ -268,19 +276,19 @@ def row_of(
     )
 
 
-def corrected_by(view: View, trade: str) -> tuple[str, ...]:
+def find_corrected(view: StoreReader, trade: str) -> tuple[str, ...]:
     """Return the same side's earlier open messages that an unmatched trade probably corrects."""
     half = view.record(half_key(trade), Half)
     return corrected(Working(view.state), half) if half is not None else ()
 
 
-def agreed_with(view: View, trade: str) -> tuple[str, ...]:
+def agreed_with(view: StoreReader, trade: str) -> tuple[str, ...]:
     """Return the same side's agreed messages that an unmatched trade repeats for the same order."""
     half = view.record(half_key(trade), Half)
     return agreed_before(Working(view.state), half) if half is not None else ()
 
 
-def partner_of(view: View, trade: str, alone: Alone | None = None) -> Partner | None:
+def find_near_match(view: StoreReader, trade: str, alone: Alone | None = None) -> Partner | None:
     """Return the counterparty's trade that an unmatched trade was probably meant to match, or None.
 
     alone: a cache to share between calls on one snapshot.
@@ -290,7 +298,9 @@ def partner_of(view: View, trade: str, alone: Alone | None = None) -> Partner | 
     return likely_partner(alone, half) if half is not None and not is_lost(view.connection, half) else None
 
 
-def differing(status: TradeStatus, block: BlockState, standing: Result | None) -> tuple[str, ...]:
+def list_mismatched_fields(
+    status: TradeStatus, block: BlockState, standing: Result | None
+) -> tuple[str, ...]:
     """Return the names of the mismatched fields: the block's, then those of the result's funds."""
     funds = standing.funds if standing is not None and standing.status is status else ()
     named = [d.field for d in block.differences]

@@ -89,7 +89,7 @@ class DayTree:
             key = self._own_keys[leaf] = hmac.digest(seed, _OWN_LABEL, "sha256")
         return key
 
-    def destroyed(self, day: datetime.date) -> "DayTree":
+    def without_day(self, day: datetime.date) -> "DayTree":
         """Return a tree without the key of `day`, or this tree if that key is already gone.
 
         Raises DayOutOfRangeError. `self` still holds the day: drop it, and see node.keys.files.destroy_day.

@@ -2,7 +2,7 @@
 
 `sp.key` holds the SP's signing seed; `<LEI>.key` holds an institution's encryption and signing seeds and its
 tree of day keys (node.keys.day_keys). A protection is a passphrase, a token's wrapping, or None for
-unencrypted keys. See node.keys.file_form for the format, and node.keys.wrapping for the protection.
+unencrypted keys. See node.keys.file_format for the format, and node.keys.wrapping for the protection.
 """
 
 import datetime
@@ -23,17 +23,17 @@ from node.keys.errors import (
     WrappingError,
     WrappingsMixedError,
 )
-from node.keys.file_form import (
-    alone_in,
+from node.keys.file_format import (
+    check_absent,
     check_private,
+    lock_key_folder,
     read_fields,
-    refuse_existing,
     replace,
-    sweep,
+    wipe_temp_files,
     write_new,
 )
 from node.keys.node_keys import SEED_BYTES, InstitutionKeys, NodeKeys, institution_keys
-from node.keys.wrapping import Protection, Wrapping, wrapping_of
+from node.keys.wrapping import KeyWrapping, Protection, make_wrapping
 
 __all__ = [
     "KeyFileError",
@@ -56,10 +56,10 @@ def create_keys(directory: Path, institutions: Iterable[str], protection: Protec
     """
     owners = [*sorted(set(institutions)), SP_OWNER]  # the SP's key last: it marks the set as complete
     for path in (_path(directory, owner) for owner in owners):
-        refuse_existing(path)
-    wrapping = wrapping_of(protection)
+        check_absent(path)
+    wrapping = make_wrapping(protection)
     make_folder(directory)
-    with alone_in(directory):
+    with lock_key_folder(directory):
         for owner in owners:
             write_new(_path(directory, owner), owner, _new_content(owner), wrapping)
     return load_keys(directory, wrapping)
@@ -68,9 +68,9 @@ def create_keys(directory: Path, institutions: Iterable[str], protection: Protec
 def add_institution(directory: Path, institution: str, protection: Protection) -> NodeKeys:
     """Generate the keys of one more institution, under the same protection as the existing ones."""
     path = _path(directory, institution)
-    refuse_existing(path)
-    wrapping = wrapping_of(protection)
-    with alone_in(directory):
+    check_absent(path)
+    wrapping = make_wrapping(protection)
+    with lock_key_folder(directory):
         # Proves the passphrase before it is used.
         wrapping.opened(SP_OWNER, read_fields(_path(directory, SP_OWNER), SP_OWNER))
         write_new(path, institution, _new_content(institution), wrapping)
@@ -83,7 +83,7 @@ def load_keys(directory: Path, protection: Protection) -> NodeKeys:
         raise KeyFileMissingError(f"there is no directory {directory}: make the keys first, or correct it")
     check_private(directory, directory.stat())
     files = {owner: read_fields(_path(directory, owner), owner) for owner in _owners(directory)}
-    contents = _opened(directory, files, wrapping_of(protection))
+    contents = _opened(directory, files, make_wrapping(protection))
     signing = contents.pop(SP_OWNER)
     if len(signing) != SEED_BYTES:
         raise KeyFileBrokenError(_damaged(SP_OWNER))
@@ -110,12 +110,12 @@ def destroy_day(directory: Path, institution: str, day: datetime.date, protectio
     Raises DayOutOfRangeError, KeyFileError.
     """
     path = _path(directory, institution)
-    wrapping = wrapping_of(protection)
-    with alone_in(directory):
-        sweep(path)
+    wrapping = make_wrapping(protection)
+    with lock_key_folder(directory):
+        wipe_temp_files(path)
         content = wrapping.opened(institution, read_fields(path, institution))
         days = _institution_keys(institution, content).days
-        left = days.destroyed(day)
+        left = days.without_day(day)
         if left is not days:
             replace(path, institution, content[:_SEEDS_BYTES] + left.to_bytes(), wrapping)
     return left
@@ -128,15 +128,15 @@ def rewrap(directory: Path, old: Protection, new: Protection) -> NodeKeys:
     call finishes the change. A running node keeps the old protection and cannot destroy days until it is
     restarted.
     """
-    before, after = wrapping_of(old), wrapping_of(new)
-    with alone_in(directory):
+    before, after = make_wrapping(old), make_wrapping(new)
+    with lock_key_folder(directory):
         changes = {}
         for owner in _owners(directory):
             fields = read_fields(_path(directory, owner), owner)
             if not _opens(after, owner, fields):
                 changes[owner] = before.opened(owner, fields)
         for owner, content in changes.items():
-            sweep(_path(directory, owner))
+            wipe_temp_files(_path(directory, owner))
             replace(_path(directory, owner), owner, content, after)
     return load_keys(directory, after)
 
@@ -151,7 +151,7 @@ def _path(directory: Path, owner: str) -> Path:
     return directory / f"{owner}.key"
 
 
-def _opened(directory: Path, files: Mapping[str, dict[str, Any]], wrapping: Wrapping) -> dict[str, bytes]:
+def _opened(directory: Path, files: Mapping[str, dict[str, Any]], wrapping: KeyWrapping) -> dict[str, bytes]:
     """The contents by owner; WrappingsMixedError where some files open and some are wrapped otherwise."""
     mixed = f"the keys in {directory} are protected in different ways: a change of protection was interrupted"
     mixed += " or is still running. Run it again, with the same old and the same new protection"
@@ -168,7 +168,7 @@ def _opened(directory: Path, files: Mapping[str, dict[str, Any]], wrapping: Wrap
     return contents
 
 
-def _opens(wrapping: Wrapping, owner: str, fields: Mapping[str, Any]) -> bool:
+def _opens(wrapping: KeyWrapping, owner: str, fields: Mapping[str, Any]) -> bool:
     try:
         wrapping.opened(owner, fields)
     except WrappingError:
@@ -200,7 +200,7 @@ NEXT_FOLDER = "next"  # in the keys folder
 KEY_FILE = "sp.key"
 
 
-def next_key(folder: Path, protection: Protection) -> Ed25519PrivateKey | None:
+def load_next_key(folder: Path, protection: Protection) -> Ed25519PrivateKey | None:
     """Load the signing key that is to replace the current one; None if there is none. Raises KeyFileError."""
     if not (folder / NEXT_FOLDER / KEY_FILE).exists():
         return None

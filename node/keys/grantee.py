@@ -2,7 +2,7 @@
 
     create_grantee(folder, name, protection) -> Grantee     load_grantee(folder, protection) -> Grantee
 
-`reader.key` is a private key file like those of a node (node.keys.file_form) and stays with the grantee.
+`reader.key` is a private key file like those of a node (node.keys.file_format) and stays with the grantee.
 `reader.toml` is public: the name and the encryption key as text, for the member that makes the grant.
 """
 
@@ -14,7 +14,7 @@ import tomli_w
 
 from node.base.private_file import write_private
 from node.keys.errors import KeyFileError
-from node.keys.file_form import read_seed, write_new_seed
+from node.keys.file_format import read_seed, write_new_seed
 from node.keys.node_keys import EncryptionKey, encryption_key
 from node.keys.wrapping import Protection
 

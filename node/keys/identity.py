@@ -3,7 +3,7 @@
     create_identity(folder, lei, protection) -> Identity     load_identity(folder, protection) -> Identity
     sign_statement(key, statement) -> str                    verify_statement(public, statement, signature)
 
-`identity.key` is a private key file like those of a node (node.keys.file_form). `identity.toml` is public:
+`identity.key` is a private key file like those of a node (node.keys.file_format). `identity.toml` is public:
 the LEI and the key as text, for the network file. A statement is bytes whose meaning the caller defines; a
 label goes before it, so that no signature given here is one of a block, of a checkpoint or of anything else.
 """
@@ -19,9 +19,9 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from node.base.private_file import write_private
 from node.keys.errors import KeyFileError
-from node.keys.file_form import read_seed, write_new_seed
+from node.keys.file_format import read_seed, write_new_seed
 from node.keys.files import INSTITUTION
-from node.keys.node_keys import PublicKeyInvalidError, signing_public_key, signing_text
+from node.keys.node_keys import PublicKeyInvalidError, format_signing_key, parse_signing_key
 from node.keys.wrapping import Protection
 
 KEY_FILE = "identity.key"
@@ -31,7 +31,7 @@ _STATEMENT_LABEL = b"yakujo institution statement 1\n"
 
 
 @dataclass(frozen=True, slots=True)
-class Identity:
+class InstitutionIdentity:
     """An institution's LEI and the private identity key with which it signs governance statements."""
 
     lei: str
@@ -40,10 +40,10 @@ class Identity:
     @property
     def public_text(self) -> str:
         """The public key as text, as in `identity_key` of the network file."""
-        return signing_text(self.signing.public_key())
+        return format_signing_key(self.signing.public_key())
 
 
-def create_identity(folder: Path, lei: str, protection: Protection) -> Identity:
+def create_identity(folder: Path, lei: str, protection: Protection) -> InstitutionIdentity:
     """Generate an institution's identity key and public card in `folder` (created, 0700, if missing).
 
     Raises KeyFileExistsError if there is a key: an identity is never overwritten.
@@ -56,11 +56,11 @@ def create_identity(folder: Path, lei: str, protection: Protection) -> Identity:
     return identity
 
 
-def load_identity(folder: Path, protection: Protection) -> Identity:
+def load_identity(folder: Path, protection: Protection) -> InstitutionIdentity:
     """Load an institution's identity key from `folder`. Raises KeyFileError."""
     what = "an institution's identity"
     lei, seed = read_seed(folder / KEY_FILE, _OWNER, INSTITUTION, protection, what)
-    return Identity(lei, Ed25519PrivateKey.from_private_bytes(seed))
+    return InstitutionIdentity(lei, Ed25519PrivateKey.from_private_bytes(seed))
 
 
 def sign_statement(key: Ed25519PrivateKey, statement: bytes) -> str:
@@ -75,7 +75,7 @@ def verify_statement(public: str, statement: bytes, signature: str) -> bool:
     """
     try:
         raw = base64.b64decode(signature, validate=True)
-        signing_public_key(public).verify(raw, _STATEMENT_LABEL + statement)
+        parse_signing_key(public).verify(raw, _STATEMENT_LABEL + statement)
     except (binascii.Error, ValueError, PublicKeyInvalidError, InvalidSignature):
         return False
     return base64.b64encode(raw).decode() == signature

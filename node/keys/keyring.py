@@ -5,9 +5,9 @@ from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from node.keys.files import destroy_day, load_keys, next_key
+from node.keys.files import destroy_day, load_keys, load_next_key
 from node.keys.node_keys import NodeKeys
-from node.keys.wrapping import Protection, wrapping_of
+from node.keys.wrapping import Protection, make_wrapping
 
 
 class KeyRing:
@@ -31,8 +31,8 @@ class KeyRing:
     @classmethod
     def load(cls, folder: Path, protection: Protection) -> "KeyRing":
         """Load the key ring from a keys folder. Raises KeyFileError."""
-        wrapping = wrapping_of(protection)  # kept: its slow step is done once
-        return cls(load_keys(folder, wrapping), folder, wrapping, next_key(folder, wrapping))
+        wrapping = make_wrapping(protection)  # kept: its slow step is done once
+        return cls(load_keys(folder, wrapping), folder, wrapping, load_next_key(folder, wrapping))
 
     def has_day(self, lei: str, day: datetime.date) -> bool:
         """Return whether the ring still holds an institution's key for a day."""
@@ -45,5 +45,5 @@ class KeyRing:
         if self._folder is not None:
             left = destroy_day(self._folder, lei, day, self._protection)
         else:
-            left = own.days.destroyed(day)
+            left = own.days.without_day(day)
         self.keys = self.keys.with_days(lei, left)

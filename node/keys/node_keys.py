@@ -35,11 +35,11 @@ __all__ = [
     "NodeKeys",
     "PublicKeyInvalidError",
     "encryption_key",
-    "encryption_public_key",
+    "format_signing_key",
     "institution_keys",
     "new_encryption_key",
-    "signing_public_key",
-    "signing_text",
+    "parse_encryption_key",
+    "parse_signing_key",
 ]
 
 SIGNING_PUBLIC_BYTES = 32
@@ -69,7 +69,7 @@ class NodeKeys:
     signing: Ed25519PrivateKey = field(repr=False)
     institutions: Mapping[str, InstitutionKeys]
 
-    def opening_keys(self, day: datetime.date) -> dict[str, list[MLKEM768X25519PrivateKey]]:
+    def decryption_keys(self, day: datetime.date) -> dict[str, list[MLKEM768X25519PrivateKey]]:
         """Return, by LEI, the private keys that may decrypt a day secret of `day`.
 
         The day's key comes first, then the long-lived one. The day's key is omitted if destroyed or out of
@@ -98,17 +98,17 @@ def institution_keys(institution: str, seeds: bytes, days: DayTree = NO_DAYS) ->
     return InstitutionKeys(institution, encryption, signing, days)
 
 
-def signing_text(key: Ed25519PublicKey) -> str:
-    """Encode an Ed25519 public key as base64, which `signing_public_key` parses."""
+def format_signing_key(key: Ed25519PublicKey) -> str:
+    """Encode an Ed25519 public key as base64, which `parse_signing_key` parses."""
     return base64.b64encode(key.public_bytes_raw()).decode()
 
 
-def signing_public_key(text: str) -> Ed25519PublicKey:
+def parse_signing_key(text: str) -> Ed25519PublicKey:
     """Parse an Ed25519 public key from base64. Raises PublicKeyInvalidError."""
     return Ed25519PublicKey.from_public_bytes(_raw(text, SIGNING_PUBLIC_BYTES, "a signing key"))
 
 
-def encryption_public_key(text: str) -> MLKEM768X25519PublicKey:
+def parse_encryption_key(text: str) -> MLKEM768X25519PublicKey:
     """Parse an X-Wing public key from base64. Raises PublicKeyInvalidError."""
     raw = _raw(text, ENCRYPTION_PUBLIC_BYTES, "an encryption key")
     try:

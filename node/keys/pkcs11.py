@@ -23,7 +23,7 @@ from node.keys.errors import (
     TokenPinError,
     WrappingError,
 )
-from node.keys.wrapping import KEY_BYTES, TOKEN_CIPHER, KeyedWrapping, described
+from node.keys.wrapping import KEY_BYTES, TOKEN_CIPHER, KeyedWrapping, describe_wrapping
 
 if TYPE_CHECKING:
     import pkcs11
@@ -34,7 +34,7 @@ _ONE_AT_A_TIME = threading.Lock()  # login state is per process, so sessions can
 
 
 @dataclass(frozen=True, slots=True)
-class TokenPlace:
+class TokenLocation:
     """The location of a wrapping key in a PKCS#11 token. module: the library. token, key: labels."""
 
     module: Path
@@ -49,7 +49,7 @@ class TokenWrapping(KeyedWrapping):
     cipher = TOKEN_CIPHER
     origin_field = "wrapped_key"
 
-    def __init__(self, place: TokenPlace) -> None:
+    def __init__(self, place: TokenLocation) -> None:
         super().__init__()
         self._place = place
 
@@ -61,7 +61,7 @@ class TokenWrapping(KeyedWrapping):
         """Decrypt a key file's fields. Raises WrappingError also if another token or key wrapped it."""
         named = (fields.get("token"), fields.get("key"))
         if fields.get("cipher") == self.cipher and named != (self._place.token, self._place.key):
-            raise WrappingError(f"the keys of {owner} are {described(fields)}")
+            raise WrappingError(f"the keys of {owner} are {describe_wrapping(fields)}")
         return super().opened(owner, fields)
 
     def _new_origin(self) -> bytes:
@@ -77,7 +77,7 @@ class TokenWrapping(KeyedWrapping):
         return _crypt(self._place, "decrypt", origin[:_NONCE_BYTES], origin[_NONCE_BYTES:])
 
 
-def make_token_key(place: TokenPlace) -> None:
+def make_token_key(place: TokenLocation) -> None:
     """Generate the non-extractable AES-256 wrapping key inside a PKCS#11 token.
 
     Raises TokenKeyError if the label is taken or the token refuses.
@@ -106,7 +106,7 @@ def make_token_key(place: TokenPlace) -> None:
             raise TokenKeyError(f"{why}; make one with its own tools, named {place.key!r}") from error
 
 
-def _crypt(place: TokenPlace, act: str, nonce: bytes, text: bytes) -> bytes:
+def _crypt(place: TokenLocation, act: str, nonce: bytes, text: bytes) -> bytes:
     """AES-GCM in the token. act: "encrypt" or "decrypt"."""
     with _session(place) as session:
         import pkcs11  # noqa: PLC0415 - optional, and proven to be there by _session
@@ -123,7 +123,7 @@ def _crypt(place: TokenPlace, act: str, nonce: bytes, text: bytes) -> bytes:
         return done
 
 
-def _wrapping_key(session: "pkcs11.Session", place: TokenPlace) -> Any:
+def _wrapping_key(session: "pkcs11.Session", place: TokenLocation) -> Any:
     where = f"in the token {place.token!r}"
     keys = _keys_named(session, place.key)
     if not keys:
@@ -146,7 +146,7 @@ def _keys_named(session: "pkcs11.Session", label: str) -> list[Any]:
 
 
 @contextlib.contextmanager
-def _session(place: TokenPlace, *, writing: bool = False) -> Iterator["pkcs11.Session"]:
+def _session(place: TokenLocation, *, writing: bool = False) -> Iterator["pkcs11.Session"]:
     """The token, logged in. Only one at a time in this process; others wait."""
     try:
         import pkcs11  # noqa: PLC0415 - optional: the extra `pkcs11`
@@ -171,7 +171,7 @@ def _session(place: TokenPlace, *, writing: bool = False) -> Iterator["pkcs11.Se
                 raise TokenError(f"the token {place.token!r} does not work: {_named(error)}") from error
 
 
-def _token(place: TokenPlace) -> "pkcs11.Token":
+def _token(place: TokenLocation) -> "pkcs11.Token":
     import pkcs11  # noqa: PLC0415 - optional, and proven to be there by _session
 
     if not place.module.is_file():

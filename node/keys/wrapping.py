@@ -28,7 +28,7 @@ _SALT_BYTES, _NONCE_BYTES = 16, 12
 _SCRYPT_COST, _SCRYPT_BLOCK = 2**17, 8  # 128 MiB for about half a second, once per directory
 
 
-class Wrapping(ABC):
+class KeyWrapping(ABC):
     """A method of protecting a key file: converts its secret to JSON fields and back. Its repr is safe."""
 
     cipher: ClassVar[str]
@@ -43,7 +43,7 @@ class Wrapping(ABC):
         Raises WrappingError if it is protected by another method, KeyFileBrokenError or TokenError.
         """
         if fields.get("cipher") != self.cipher:
-            raise WrappingError(f"the keys of {owner} are {described(fields)}")
+            raise WrappingError(f"the keys of {owner} are {describe_wrapping(fields)}")
         try:
             return self._content(owner, fields)
         except (KeyError, TypeError, ValueError) as error:
@@ -53,7 +53,7 @@ class Wrapping(ABC):
     def _content(self, owner: str, fields: Mapping[str, Any]) -> bytes: ...
 
 
-class ClearWrapping(Wrapping):
+class ClearWrapping(KeyWrapping):
     """The wrapping of unencrypted key files, which only their file mode protects."""
 
     cipher = _NONE
@@ -66,7 +66,7 @@ class ClearWrapping(Wrapping):
         return from_text(fields["secret"])
 
 
-class KeyedWrapping(Wrapping):
+class KeyedWrapping(KeyWrapping):
     """Base of wrappings that use AES-256-GCM, with a key derived from the file's field `origin_field`.
 
     Deriving the key is slow, so all files of a directory share one origin and the key is cached.
@@ -93,7 +93,7 @@ class KeyedWrapping(Wrapping):
         try:
             content = AESGCM(self._key(origin)).decrypt(nonce, box, _bound_to(owner))
         except InvalidTag as error:
-            raise self._refusal(owner) from error
+            raise self._decryption_error(owner) from error
         self._origin = origin
         return content
 
@@ -102,7 +102,7 @@ class KeyedWrapping(Wrapping):
             self._keys[origin] = self._key_of(origin)
         return self._keys[origin]
 
-    def _refusal(self, owner: str) -> KeyFileError:
+    def _decryption_error(self, owner: str) -> KeyFileError:
         """Return the error to raise when the key does not decrypt the file."""
         return KeyFileBrokenError(_damaged(owner))
 
@@ -135,27 +135,27 @@ class PassphraseWrapping(KeyedWrapping):
         kdf = Scrypt(salt=origin, length=KEY_BYTES, n=_SCRYPT_COST, r=_SCRYPT_BLOCK, p=1)
         return kdf.derive(self._passphrase)
 
-    def _refusal(self, owner: str) -> KeyFileError:
+    def _decryption_error(self, owner: str) -> KeyFileError:
         text = f"wrong passphrase for the keys of {owner}, or an altered file"
         if self._passphrase != self._passphrase.removeprefix(BOM_UTF8).strip():
             text += ". The passphrase that was given begins or ends with a space or a byte-order mark"
         return PassphraseError(text)
 
 
-Protection: TypeAlias = Wrapping | bytes | None
+Protection: TypeAlias = KeyWrapping | bytes | None
 
 
-def wrapping_of(protection: Protection) -> Wrapping:
+def make_wrapping(protection: Protection) -> KeyWrapping:
     """Return the wrapping for a passphrase, an existing wrapping, or None (unencrypted keys).
 
     Reuse the result for a series of calls: it caches the slow key derivation.
     """
-    if isinstance(protection, Wrapping):
+    if isinstance(protection, KeyWrapping):
         return protection
     return ClearWrapping() if protection is None else PassphraseWrapping(protection)
 
 
-def described(fields: Mapping[str, Any]) -> str:
+def describe_wrapping(fields: Mapping[str, Any]) -> str:
     """Describe how a key file is protected, and what the operator must supply to open it."""
     cipher = fields.get("cipher")
     if cipher == TOKEN_CIPHER:

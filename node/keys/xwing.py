@@ -24,7 +24,7 @@ class EncryptionKey:
 
     @property
     def public_text(self) -> str:
-        """The public key as text, for `node.keys.node_keys.encryption_public_key`."""
+        """The public key as text, for `node.keys.node_keys.parse_encryption_key`."""
         return base64.b64encode(self.public_bytes).decode()
 
 

@@ -12,9 +12,10 @@ A ledger is proved by the digest of every block in order, and by the entries of 
 of a block that does not count may go where there are too many to keep, if its place, its digest and the
 reason stay:
 
-    left_out(raw, fault) -> bytes       stands for `raw` in an archive, and in a stream that is filled from it
+    make_placeholder(raw, fault) -> bytes       stands for `raw` in an archive, and in a stream that is filled
+                                                from it
     block_digest(raw) -> bytes          SHA-256 of a block, also where only this is left of it
-    why_left_out(raw) -> str | None     why it did not count
+    placeholder_fault(raw) -> str | None     why it did not count
 """
 
 import hashlib
@@ -85,11 +86,13 @@ class BlockInvalidError(Exception):
 def sign_block(block: Block, key: Ed25519PrivateKey) -> bytes:
     """Encode and sign a block for publishing. Raises BlockInvalidError(LIMIT) if it exceeds a limit."""
     _check_fields(block, len(block.entries))
-    body = b"".join(part for entry in block.entries for part in (cbor.head(cbor.BYTES, len(entry)), entry))
+    body = b"".join(
+        part for entry in block.entries for part in (cbor.encode_head(cbor.BYTES, len(entry)), entry)
+    )
     digest = hashlib.sha256(body).digest()
     author: list[cbor.Item] = [block.version, block.network, block.sp, block.seq, block.time]
     signed = _sign1(cbor.encode([*author, len(block.entries), digest]), key)
-    frame = cbor.head(cbor.ARRAY, 1 + len(block.entries)) + cbor.head(cbor.BYTES, len(signed))
+    frame = cbor.encode_head(cbor.ARRAY, 1 + len(block.entries)) + cbor.encode_head(cbor.BYTES, len(signed))
     raw = b"".join((frame, signed, body))
     _require(len(raw) <= BLOCK_BYTES_MAX, BlockFault.LIMIT, f"a block has at most {BLOCK_BYTES_MAX} bytes")
     return raw
@@ -101,7 +104,7 @@ def open_block(raw: bytes, members: Mapping[str, Ed25519PublicKey], network: byt
     members: keys by SP name. The caller must check that the block's number follows its author's last one.
     """
     _require(len(raw) <= BLOCK_BYTES_MAX, BlockFault.LIMIT, f"a block has at most {BLOCK_BYTES_MAX} bytes")
-    if (fault := why_left_out(raw)) in set(BlockFault):
+    if (fault := placeholder_fault(raw)) in set(BlockFault):
         raise BlockInvalidError(BlockFault(fault), "it did not count, and only its digest is left")
     parsed = _parsed(raw)
     block = parsed.block
@@ -114,7 +117,7 @@ def open_block(raw: bytes, members: Mapping[str, Ed25519PublicKey], network: byt
     return block
 
 
-def archived_block(raw: bytes) -> Block:
+def parse_archived_block(raw: bytes) -> Block:
     """Parse a block without verifying its signature, which was checked when it was archived."""
     return _parsed(raw).block
 
@@ -148,11 +151,11 @@ def _parsed(raw: bytes) -> _Parsed:
         block, count, digest = _header(payload, entries)
     except cbor.CborInvalidError as error:
         raise BlockInvalidError(BlockFault.MALFORMED, str(error)) from error
-    body_bytes = len(raw) - len(cbor.head(cbor.ARRAY, 1 + len(entries))) - _framed_bytes(signed)
+    body_bytes = len(raw) - len(cbor.encode_head(cbor.ARRAY, 1 + len(entries))) - _framed_bytes(signed)
     return _Parsed(block, count, digest, body_bytes, protected, payload, signature)
 
 
-def leading_that_fit(entries: Iterable[bytes]) -> int:
+def count_fitting_entries(entries: Iterable[bytes]) -> int:
     """Return how many of `entries`, from the first, fit into one block."""
     room = BLOCK_BYTES_MAX - _FRAME_BYTES_MAX
     count = 0
@@ -212,7 +215,7 @@ def _signer(protected: bytes) -> bytes:
 
 def _framed_bytes(item: bytes) -> int:
     """The length of `item` as a byte string."""
-    return len(cbor.head(cbor.BYTES, len(item))) + len(item)
+    return len(cbor.encode_head(cbor.BYTES, len(item))) + len(item)
 
 
 def _check_fields(block: Block, count: int) -> None:
@@ -243,7 +246,7 @@ def _require(holds: object, reason: BlockFault, text: str) -> None:
         raise BlockInvalidError(reason, text)
 
 
-def left_out(raw: bytes, fault: str) -> bytes:
+def make_placeholder(raw: bytes, fault: str) -> bytes:
     """Return the short record archived in place of a rejected block: its digest and `fault`."""
     return _MARK + block_digest(raw) + fault.encode()
 
@@ -254,7 +257,7 @@ def block_digest(raw: bytes) -> bytes:
     return hashlib.sha256(raw).digest() if found is None else found[1]
 
 
-def why_left_out(raw: bytes) -> str | None:
+def placeholder_fault(raw: bytes) -> str | None:
     """Return the rejection reason in a rejected block's placeholder; None if `raw` is no placeholder."""
     found = _FORM.fullmatch(raw) if raw.startswith(_MARK) else None
     return None if found is None else found[2].decode()

@@ -14,7 +14,7 @@ _FIELDS = (int, bytes, str, int, int, int, bytes)  # the version, and what Heade
 
 
 @dataclass(frozen=True, slots=True)
-class Header:
+class BlockHeader:
     """The fields that a block's author signs. time: microseconds since 1970. digest: of `count` entries."""
 
     network: bytes
@@ -36,13 +36,13 @@ def signed_header(raw: bytes) -> bytes:
 
 def claimed_time(start: bytes) -> int:
     """Return the author's timestamp, in microseconds, from the first bytes of a verified block."""
-    _, start = cbor.without_head(start)
-    length, start = cbor.without_head(start)
+    _, start = cbor.split_head(start)
+    length, start = cbor.split_head(start)
     _, _, payload, _ = cbor.as_record(cbor.decode(start[:length]), bytes, dict, bytes, bytes)
     return int(cbor.as_record(cbor.decode(payload), *_FIELDS)[4])
 
 
-def open_header(signed: bytes, keys: Iterable[Ed25519PublicKey]) -> tuple[Header, Ed25519PublicKey]:
+def open_header(signed: bytes, keys: Iterable[Ed25519PublicKey]) -> tuple[BlockHeader, Ed25519PublicKey]:
     """Verify a signed block header; return it and which of `keys` signed it. Raises BlockInvalidError."""
     try:
         protected, unprotected, payload, signature = cbor.as_record(
@@ -61,4 +61,4 @@ def open_header(signed: bytes, keys: Iterable[Ed25519PublicKey]) -> tuple[Header
         key.verify(signature, cbor.encode(["Signature1", protected, b"", payload]))
     except InvalidSignature as error:
         raise BlockInvalidError(BlockFault.SIGNATURE, "its header was altered") from error
-    return Header(*fields), key
+    return BlockHeader(*fields), key

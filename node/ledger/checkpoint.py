@@ -39,7 +39,7 @@ _UNSAFE = re.compile(r"[^A-Za-z0-9._~-]+")  # all but the unreserved characters 
 _TEXT = re.compile(r"([^\n]+)\n(0|[1-9][0-9]{0,18})\n([^\n]+)\nstate ([^\n]+)\n")
 
 
-class NoteInvalidError(ValueError):
+class SignedNoteError(ValueError):
     """A C2SP signed note is malformed, or one of its signatures does not verify."""
 
 
@@ -70,7 +70,7 @@ class NoteSignature:
 
 
 @dataclass(frozen=True, slots=True)
-class Note:
+class SignedNote:
     """A C2SP signed note: a text that ends in a newline, and its signatures, not yet verified."""
 
     text: str
@@ -93,57 +93,57 @@ class VerifierKey:
 
     @property
     def text(self) -> str:
-        """The key in vkey form, which `verifier_key` parses."""
+        """The key in vkey form, which `parse_verifier_key` parses."""
         key = base64.b64encode(bytes([self.kind]) + self.public.public_bytes_raw()).decode()
         return f"{self.name}+{self.id.hex()}+{key}"
 
 
-def verifier_key(text: str) -> VerifierKey:
-    """Parse a public key in C2SP vkey form, name+id+key. Raises NoteInvalidError."""
+def parse_verifier_key(text: str) -> VerifierKey:
+    """Parse a public key in C2SP vkey form, name+id+key. Raises SignedNoteError."""
     name, _, rest = text.partition("+")
     id_, _, encoded = rest.partition("+")
-    check_name(name)
+    check_key_name(name)
     raw = from_base64(encoded)
     if len(raw) != 1 + 32 or raw[0] not in set(SignatureKind):
-        raise NoteInvalidError("not a key of a known type: name, id and key, joined by +")
+        raise SignedNoteError("not a key of a known type: name, id and key, joined by +")
     key = VerifierKey(name, SignatureKind(raw[0]), Ed25519PublicKey.from_public_bytes(raw[1:]))
     if id_ != key.id.hex():
-        raise NoteInvalidError(f"the id of this key is {key.id.hex()} and not {id_}: a character was altered")
+        raise SignedNoteError(f"the id of this key is {key.id.hex()} and not {id_}: a character was altered")
     return key
 
 
-def check_name(name: str) -> None:
-    """Raise NoteInvalidError if `name` is not a valid key name in a signed note."""
+def check_key_name(name: str) -> None:
+    """Raise SignedNoteError if `name` is not a valid key name in a signed note."""
     if not 1 <= len(name) <= NAME_CHARACTERS_MAX:
-        raise NoteInvalidError(f"the name of a key has 1 to {NAME_CHARACTERS_MAX} characters")
+        raise SignedNoteError(f"the name of a key has 1 to {NAME_CHARACTERS_MAX} characters")
     if "+" in name or any(letter.isspace() or letter < " " for letter in name):
-        raise NoteInvalidError("the name of a key has no space, control character or +")
+        raise SignedNoteError("the name of a key has no space, control character or +")
 
 
-def encode_note(note: Note) -> bytes:
-    """Encode a signed note. Raises NoteInvalidError if it exceeds a limit."""
+def encode_note(note: SignedNote) -> bytes:
+    """Encode a signed note. Raises SignedNoteError if it exceeds a limit."""
     _check_text(note.text)
     if not 1 <= len(note.signatures) <= SIGNATURES_MAX:
-        raise NoteInvalidError(f"a note has 1 to {SIGNATURES_MAX} signatures")
+        raise SignedNoteError(f"a note has 1 to {SIGNATURES_MAX} signatures")
     raw = (note.text + "\n" + "".join(map(_line, note.signatures))).encode()
     if len(raw) > NOTE_BYTES_MAX:
-        raise NoteInvalidError(f"a note has at most {NOTE_BYTES_MAX} bytes")
+        raise SignedNoteError(f"a note has at most {NOTE_BYTES_MAX} bytes")
     return raw
 
 
-def decode_note(raw: bytes) -> Note:
-    """Parse a signed note without verifying it. Raises NoteInvalidError if malformed or over a limit."""
+def decode_note(raw: bytes) -> SignedNote:
+    """Parse a signed note without verifying it. Raises SignedNoteError if malformed or over a limit."""
     if len(raw) > NOTE_BYTES_MAX:
-        raise NoteInvalidError(f"a note has at most {NOTE_BYTES_MAX} bytes")
+        raise SignedNoteError(f"a note has at most {NOTE_BYTES_MAX} bytes")
     try:
         text, blank, lines = raw.decode().rpartition("\n\n")
     except UnicodeDecodeError as error:
-        raise NoteInvalidError("not UTF-8") from error
+        raise SignedNoteError("not UTF-8") from error
     if not blank or not lines.endswith("\n"):
-        raise NoteInvalidError("not a text, an empty line and lines of signatures")
-    note = Note(text + "\n", tuple(_signature(line) for line in lines[:-1].split("\n")))
+        raise SignedNoteError("not a text, an empty line and lines of signatures")
+    note = SignedNote(text + "\n", tuple(_signature(line) for line in lines[:-1].split("\n")))
     if encode_note(note) != raw:
-        raise NoteInvalidError("not in its one byte form")
+        raise SignedNoteError("not in its one byte form")
     return note
 
 
@@ -154,7 +154,7 @@ def sign_text(text: str, name: str, key: Ed25519PrivateKey) -> NoteSignature:
 
 
 def check_signed(text: str, signature: NoteSignature, key: VerifierKey) -> None:
-    """Raise NoteInvalidError unless `signature` is a plain signature of `text` by `key`."""
+    """Raise SignedNoteError unless `signature` is a plain signature of `text` by `key`."""
     _check_key(signature, key, SignatureKind.TEXT, _ED25519_BYTES)
     _check_bytes(key, signature.signature, text.encode())
 
@@ -166,38 +166,38 @@ def cosign(text: str, name: str, key: Ed25519PrivateKey, time: int) -> NoteSigna
     return NoteSignature(name, named.id, time.to_bytes(_TIME_BYTES) + signature)
 
 
-def cosigned_at(text: str, signature: NoteSignature, key: VerifierKey) -> int:
-    """Verify a cosignature of `text` and return its time in seconds since 1970. Raises NoteInvalidError."""
+def verify_cosignature(text: str, signature: NoteSignature, key: VerifierKey) -> int:
+    """Verify a cosignature of `text` and return its time in seconds since 1970. Raises SignedNoteError."""
     _check_key(signature, key, SignatureKind.COSIGNATURE, _COSIGNATURE_BYTES)
     time = int.from_bytes(signature.signature[:_TIME_BYTES])
     if time > TIME_MAX:
-        raise NoteInvalidError(f"the time of the cosignature by {key.name} is out of range")
+        raise SignedNoteError(f"the time of the cosignature by {key.name} is out of range")
     _check_bytes(key, signature.signature[_TIME_BYTES:], _cosigned(text, time))
     return time
 
 
 def from_base64(text: str) -> bytes:
-    """Decode canonical base64 (RFC 4648, section 4), without stray bits. Raises NoteInvalidError."""
+    """Decode canonical base64 (RFC 4648, section 4), without stray bits. Raises SignedNoteError."""
     try:
         raw = base64.b64decode(text, validate=True)
     except (binascii.Error, ValueError) as error:
-        raise NoteInvalidError("not base64") from error
+        raise SignedNoteError("not base64") from error
     if base64.b64encode(raw).decode() != text:
-        raise NoteInvalidError("not base64 in its one form")
+        raise SignedNoteError("not base64 in its one form")
     return raw
 
 
 def _check_text(text: str) -> None:
     if not text.endswith("\n"):
-        raise NoteInvalidError("the text of a note ends in a newline")
+        raise SignedNoteError("the text of a note ends in a newline")
     if any(letter < " " and letter != "\n" for letter in text):
-        raise NoteInvalidError("a note has no control characters but newlines")
+        raise SignedNoteError("a note has no control characters but newlines")
 
 
 def _line(signature: NoteSignature) -> str:
-    check_name(signature.name)
+    check_key_name(signature.name)
     if len(signature.key_id) != _KEY_ID_BYTES or not signature.signature:
-        raise NoteInvalidError("a signature is the id of a key, 4 bytes, and what follows")
+        raise SignedNoteError("a signature is the id of a key, 4 bytes, and what follows")
     encoded = base64.b64encode(signature.key_id + signature.signature).decode()
     return f"{_LINE}{signature.name} {encoded}\n"
 
@@ -205,7 +205,7 @@ def _line(signature: NoteSignature) -> str:
 def _signature(line: str) -> NoteSignature:
     name, space, encoded = line.removeprefix(_LINE).partition(" ")
     if not line.startswith(_LINE) or not space:
-        raise NoteInvalidError("a line under a note is not an em dash, a name and a signature")
+        raise SignedNoteError("a line under a note is not an em dash, a name and a signature")
     raw = from_base64(encoded)
     return NoteSignature(name, raw[:_KEY_ID_BYTES], raw[_KEY_ID_BYTES:])
 
@@ -218,18 +218,18 @@ def _cosigned(text: str, time: int) -> bytes:
 
 def _check_key(signature: NoteSignature, key: VerifierKey, kind: SignatureKind, length: int) -> None:
     if key.kind is not kind:
-        raise NoteInvalidError(f"the key of {key.name} is for signatures of another type")
+        raise SignedNoteError(f"the key of {key.name} is for signatures of another type")
     if (signature.name, signature.key_id) != (key.name, key.id):
-        raise NoteInvalidError(f"the signature of {signature.name} is not by the key of {key.name}")
+        raise SignedNoteError(f"the signature of {signature.name} is not by the key of {key.name}")
     if len(signature.signature) != length:
-        raise NoteInvalidError(f"the signature of {key.name} does not have {length} bytes")
+        raise SignedNoteError(f"the signature of {key.name} does not have {length} bytes")
 
 
 def _check_bytes(key: VerifierKey, signature: bytes, signed: bytes) -> None:
     try:
         key.public.verify(signature, signed)
     except InvalidSignature as error:
-        raise NoteInvalidError(f"not signed by {key.name}, or altered since") from error
+        raise SignedNoteError(f"not signed by {key.name}, or altered since") from error
 
 
 class CheckpointInvalidError(ValueError):
@@ -269,7 +269,7 @@ def sign_checkpoint(checkpoint: Checkpoint, sp: str, key: Ed25519PrivateKey, tim
     """Return a signed note in which `sp` cosigns a checkpoint at `time`, in seconds since 1970."""
     _check(checkpoint)
     name = member_key(checkpoint.origin, sp, key.public_key()).name
-    return encode_note(Note(checkpoint.text, (cosign(checkpoint.text, name, key, time),)))
+    return encode_note(SignedNote(checkpoint.text, (cosign(checkpoint.text, name, key, time),)))
 
 
 def parse_checkpoint(raw: bytes) -> tuple[Checkpoint, tuple[NoteSignature, ...]]:
@@ -280,7 +280,7 @@ def parse_checkpoint(raw: bytes) -> tuple[Checkpoint, tuple[NoteSignature, ...]]
     try:
         note = decode_note(raw)
         checkpoint = _from_text(note.text)
-    except NoteInvalidError as error:
+    except SignedNoteError as error:
         raise CheckpointInvalidError(str(error)) from error
     if strange := next((each.name for each in note.signatures if each.time is None), None):
         raise CheckpointInvalidError(f"the line of {strange} is no cosignature")
@@ -289,13 +289,13 @@ def parse_checkpoint(raw: bytes) -> tuple[Checkpoint, tuple[NoteSignature, ...]]
     return checkpoint, note.signatures
 
 
-def member_cosigned_at(
+def verify_member_cosignature(
     checkpoint: Checkpoint, signature: NoteSignature, sp: str, public: Ed25519PublicKey
 ) -> int:
     """Verify `sp`'s cosignature; return its time in seconds since 1970. Raises CheckpointInvalidError."""
     try:
-        return cosigned_at(checkpoint.text, signature, member_key(checkpoint.origin, sp, public))
-    except NoteInvalidError as error:
+        return verify_cosignature(checkpoint.text, signature, member_key(checkpoint.origin, sp, public))
+    except SignedNoteError as error:
         raise CheckpointInvalidError(str(error)) from error
 
 
@@ -314,7 +314,7 @@ def merge_checkpoints(notes: Iterable[bytes]) -> bytes:
     if len(checkpoints) != 1:
         raise CheckpointInvalidError(f"{len(checkpoints)} different ones cannot be merged")
     found = sorted(_latest(each for _, signatures in parsed for each in signatures), key=_key)
-    return encode_note(Note(checkpoints.pop().text, tuple(found)))
+    return encode_note(SignedNote(checkpoints.pop().text, tuple(found)))
 
 
 def _from_text(text: str) -> Checkpoint:

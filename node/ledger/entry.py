@@ -66,9 +66,9 @@ class EntryKind(IntEnum):
 class KeyEntry:
     """A ledger entry that distributes a relationship's day secret, encrypted once for each reader.
 
-    suite: the algorithms (node.sealing.sealing). key_id: a 32-byte commitment to the secret and its purpose,
+    suite: the algorithms (node.sealing.cipher). key_id: a 32-byte commitment to the secret and its purpose,
     named by encrypted entries. day: the business day. boxes: the ciphertexts, in random order. kind: KEY, or
-    OWN_KEY for a secret of a single institution (node.sealing.own_secrets).
+    OWN_KEY for a secret of a single institution (node.sealing.institution_secrets).
     """
 
     suite: int

@@ -6,7 +6,7 @@ Production uses node.nats.jetstream; tests and simulations use tests/scenes/memo
 LedgerError
 ├── LedgerUnavailableError   no response in time: retrying is safe
 ├── LedgerGapError           the engine has lost blocks: stop applying
-└── LedgerRefusedError       its settings could lose blocks: an operator must fix them
+└── LedgerUnsafeError       its settings could lose blocks: an operator must fix them
 """
 
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
@@ -42,7 +42,7 @@ class LedgerGapError(LedgerError):
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class LedgerFinding:
     """A problem in the ordering service's settings. text: with the remedy. refuse: the node must not run."""
 
     text: str
@@ -52,16 +52,16 @@ class Finding:
         return self.text
 
 
-class LedgerRefusedError(LedgerError):
+class LedgerUnsafeError(LedgerError):
     """The ordering service's settings could lose or alter blocks. findings: every reason."""
 
-    def __init__(self, findings: Sequence[Finding]) -> None:
+    def __init__(self, findings: Sequence[LedgerFinding]) -> None:
         listed = "".join(f"\n- {finding}" for finding in findings)
         super().__init__(f"this ledger cannot be used:{listed}")
         self.findings = tuple(findings)
 
 
-Answerer = Callable[[bytes], Awaitable[bytes]]
+PeerHandler = Callable[[bytes], Awaitable[bytes]]
 
 
 class Ledger(Protocol):
@@ -92,10 +92,10 @@ class Ledger(Protocol):
         """Send an off-ledger request to a member and return its response. Raises LedgerUnavailableError."""
         ...
 
-    async def answer(self, sp: str, answerer: Answerer) -> None:
+    async def answer(self, sp: str, answerer: PeerHandler) -> None:
         """Respond to other members' off-ledger requests to this node, `sp`, until cancelled."""
         ...
 
-    async def check(self) -> tuple[Finding, ...]:
+    async def check(self) -> tuple[LedgerFinding, ...]:
         """Return the problems in the current stream and server settings; empty if there are none."""
         ...

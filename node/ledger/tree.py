@@ -36,7 +36,7 @@ _WRITE = (
 )
 
 
-class PathInvalidError(ValueError):
+class MerklePathError(ValueError):
     """A Merkle proof does not fit the tree sizes that it is for, so it proves nothing."""
 
 
@@ -66,11 +66,11 @@ def row_hash(row: bytes) -> bytes:
 def root_of_inclusion(leaf: bytes, position: int, size: int, path: Sequence[bytes]) -> bytes:
     """Compute the Merkle root that an inclusion proof leads to (RFC 9162, section 2.1.3.2).
 
-    path: the sibling hashes, from the leaf upwards. Raises PathInvalidError. The caller must compare the
+    path: the sibling hashes, from the leaf upwards. Raises MerklePathError. The caller must compare the
     result with a signed root.
     """
     if not 0 <= position < size:
-        raise PathInvalidError(f"position {position} is not in a tree of {size} entries")
+        raise MerklePathError(f"position {position} is not in a tree of {size} entries")
     inner, border = _siblings(position, size - 1)
     _check_path(path, inner + border)
     node = leaf
@@ -80,13 +80,13 @@ def root_of_inclusion(leaf: bytes, position: int, size: int, path: Sequence[byte
     return node
 
 
-def consistent(old: int, new: int, old_root: bytes, new_root: bytes, path: Sequence[bytes]) -> bool:
+def is_consistent(old: int, new: int, old_root: bytes, new_root: bytes, path: Sequence[bytes]) -> bool:
     """Return whether the tree of size `new` extends that of size `old` (RFC 9162, section 2.1.4.2).
 
-    Every tree extends the empty tree and itself; the path is then empty. Raises PathInvalidError.
+    Every tree extends the empty tree and itself; the path is then empty. Raises MerklePathError.
     """
     if not 0 <= old <= new:
-        raise PathInvalidError(f"a tree of {new} entries does not begin with one of {old}")
+        raise MerklePathError(f"a tree of {new} entries does not begin with one of {old}")
     if old in (0, new):
         _check_path(path, 0)
         return old_root == (EMPTY_ROOT if old == 0 else new_root) and (new > 0 or new_root == EMPTY_ROOT)
@@ -116,9 +116,9 @@ def _siblings(place: int, last: int) -> tuple[int, int]:
 
 def _check_path(path: Sequence[bytes], length: int) -> None:
     if len(path) != length:
-        raise PathInvalidError(f"the path has {len(path)} hashes instead of {length}")
+        raise MerklePathError(f"the path has {len(path)} hashes instead of {length}")
     if any(len(each) != HASH_BYTES for each in path):
-        raise PathInvalidError(f"a hash of the path does not have {HASH_BYTES} bytes")
+        raise MerklePathError(f"a hash of the path does not have {HASH_BYTES} bytes")
 
 
 class TreeDamagedError(YakujoError):

@@ -5,15 +5,15 @@ from pathlib import Path
 from adapters.errors import YakujoError
 from adapters.fix_checksum import checksum
 from node.fix.client_draft import ADMINISTRATIVE
-from node.fix.evidence import RecordedHeader
-from node.fix.recorded_log import LogFileError, recording_in
+from node.fix.log_evidence import RecordedHeader
+from node.fix.recorded_log import LogFileError, read_fix_log
 
 BYTES_MAX = 100_000_000  # more of a client teach nothing else
 _BEGIN, _LOGGED = b"8=FIX", b"\x019="
 _TYPE, _BAR, _SOH = b"35=", b"|", b"\x01"
 
 
-def client_bytes(path: Path) -> bytes:
+def read_client_file(path: Path) -> bytes:
     """Return a sample's bytes; for a log, only its business messages. Raises YakujoError, OSError."""
     if path.stat().st_size > BYTES_MAX:
         raise YakujoError(f"{path} has more than {BYTES_MAX:,} bytes: give a part of it")
@@ -24,7 +24,7 @@ def client_bytes(path: Path) -> bytes:
     if _BEGIN not in raw or (raw.startswith(_BEGIN) and _LOGGED in head):
         return raw
     try:
-        messages = [RecordedHeader.of(message) for message in recording_in(path).messages]
+        messages = [RecordedHeader.of(message) for message in read_fix_log(path).messages]
     except LogFileError:
         return raw
     return b"".join(one.recorded.raw for one in messages if one.type not in ADMINISTRATIVE) or raw

@@ -6,42 +6,49 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from adapters.layout import Column, Sketch
-from adapters.mapping.typed import is_in_order
+from adapters.layout import LayoutSketch, SampleColumn
+from adapters.mapping.human_input import is_ordered_date
 from canonical.message import Kind, Role
 from canonical.problems import shortened
-from node.base.printed import PrintedModel
-from node.mappings.actions import actions_in, codes_of_sides
+from node.base.output_model import OutputModel
+from node.mappings.action_codes import infer_action_codes, infer_side_codes
 from node.mappings.check import FILL_IN, ROWS, SIDE_OF_QUANTITY, SUM
-from node.mappings.draft_text import (
-    DraftGroup,
-    DraftRule,
-    group_lines,
-    layout_lines,
-    rule_lines,
-    toml,
-    undecided_lines,
-)
-from node.mappings.meanings import (
+from node.mappings.column_guess import (
     ACTION,
     COUNTERPARTY,
     CURRENCY,
     EARLIER,
     FUND,
     SECURITY,
-    Guess,
-    examples,
-    guessed,
+    ColumnGuess,
+    format_examples,
+    guess_columns,
     is_bic,
     is_isin,
     is_japan_code,
     is_lei,
-    mostly,
+    mostly_fits,
 )
-from node.mappings.merged import ACCOUNT, completed
-from node.mappings.prices import converter_of_prices
-from node.mappings.review import DATES, ORDERS, DraftReading, choose_currency, find_statements, list_undecided
-from node.mappings.signs import SIDE, signs_in
+from node.mappings.draft_text import (
+    DraftGroup,
+    DraftRule,
+    format_toml,
+    render_group,
+    render_layout,
+    render_rule,
+    render_undecided,
+)
+from node.mappings.merged_cells import ACCOUNT, fill_down
+from node.mappings.prices import choose_price_converter
+from node.mappings.review import (
+    DATES,
+    ORDERS,
+    DraftInterpretation,
+    choose_currency,
+    find_sample_hints,
+    list_undecided,
+)
+from node.mappings.signs import SIDE, infer_sign_convention
 
 _FIGURES = (FUND + "commission", FUND + "consumption_tax", FUND + "net")
 _QUANTITY, _PRICE = "block/quantity", "block/price"
@@ -66,7 +73,7 @@ CHECK = "CHECK"
 """The prefix of the comment on a guess that may be wrong."""
 
 
-class Unsure(PrintedModel):
+class UncertainGuess(OutputModel):
     """A doubtful guess in a draft mapping. at: the client's field. to: its guessed canonical path."""
 
     at: str
@@ -75,7 +82,7 @@ class Unsure(PrintedModel):
 
 
 @dataclass(frozen=True, slots=True)
-class Answers:
+class AnswerMappingNames:
     """The names of the mappings that write a client's answers and rejections."""
 
     answer: tuple[str, ...]
@@ -85,9 +92,11 @@ class Answers:
 class MappingDraft:
     """A mapping drafted from a sample's columns. role: the client's; None to infer it from the fields."""
 
-    def __init__(self, sketch: Sketch, form: str, message: str, role: Role | None, answers: Answers) -> None:
+    def __init__(
+        self, sketch: LayoutSketch, form: str, message: str, role: Role | None, answers: AnswerMappingNames
+    ) -> None:
         if sketch.groups:
-            sketch = replace(sketch, columns=completed(sketch.columns, _guesses(sketch.columns)))
+            sketch = replace(sketch, columns=fill_down(sketch.columns, _guesses(sketch.columns)))
         self._sketch, self._form, self._message, self._answers = sketch, form, message, answers
         self._found = _guesses(sketch.columns)
         self.role = role or self._likely_role()
@@ -95,7 +104,7 @@ class MappingDraft:
             other = "investor" if self.role is Role.BROKER else "broker"
             self._found.setdefault(other, self._found.pop(COUNTERPARTY))
         columns = {to: guess.column for to, guess in self._found.items()}
-        self._signs, self._price = signs_in(columns), converter_of_prices(columns)
+        self._signs, self._price = infer_sign_convention(columns), choose_price_converter(columns)
         self.has_funds = self.role is Role.INVESTOR or self._names_funds
         if not self.has_funds and FUND + "quantity" in self._found:
             self._found.setdefault(_QUANTITY, self._found.pop(FUND + "quantity"))
@@ -103,12 +112,12 @@ class MappingDraft:
         self._varying = self._vary_within_trades() if self._joins else set[str]()
         if FUND + "quantity" not in self._found and _QUANTITY in self._found and self.has_funds:
             self._found[FUND + "quantity"] = self._found[_QUANTITY]
-        self._actions = actions_in(self._of(ACTION))
+        self._actions = infer_action_codes(self._of(ACTION))
         self._used: set[str] = set()
         self._required: list[str] = []
-        self.unused: list[Column] = []
+        self.unused: list[SampleColumn] = []
         self.undecided: list[str] = []
-        self.unsure: dict[str, Unsure] = {}  # by the field; known once the text is written
+        self.unsure: dict[str, UncertainGuess] = {}  # by the field; known once the text is written
 
     def text(self) -> str:
         """Render the draft as a TOML file."""
@@ -121,23 +130,23 @@ class MappingDraft:
         groups = list(self._groups())
         kinds = list(self._says())
         reading = self._review()
-        lines = [f"format = {toml(self._form)}", f"message = {toml(self._message)}"]
+        lines = [f"format = {format_toml(self._form)}", f"message = {format_toml(self._message)}"]
         for name in ("answer", "refusal"):
             if said := getattr(self._answers, name):
-                lines.append(f"{name} = {toml(said)}")
+                lines.append(f"{name} = {format_toml(said)}")
         lines += [
             self._currency(reading),
-            *undecided_lines(self.undecided),
+            *render_undecided(self.undecided),
             "",
-            *layout_lines(self._layout(), {**_JOINED, **self._sketch.remarks}),
+            *render_layout(self._layout(), {**_JOINED, **self._sketch.remarks}),
             "",
             *kinds,
             "",
         ]
         for rule in rules:
-            lines += rule_lines(rule)
+            lines += render_rule(rule)
         for group in groups:
-            lines += group_lines(group)
+            lines += render_group(group)
         return "\n".join([*lines, *self._unknown()]) + "\n"
 
     def _likely_role(self) -> Role:
@@ -152,7 +161,7 @@ class MappingDraft:
         """Whether the records are about single funds: they name them, or have their net amounts."""
         return FUND + "account/code" in self._found or all(to in self._found for to in _FIGURES)
 
-    def _of(self, to: str) -> Column | None:
+    def _of(self, to: str) -> SampleColumn | None:
         """The column of a meaning, if it can be used where that is needed."""
         guess = self._found.get(to)
         if guess is None or (guess.column.place in self._varying and not to.startswith(FUND)):
@@ -161,7 +170,7 @@ class MappingDraft:
 
     def _vary_within_trades(self) -> set[str]:
         """The columns that differ between the records of one trade."""
-        key = self._telling()
+        key = self._key_columns()
         if not key:
             return set()
         seen: dict[tuple[tuple[str, ...], str], str] = {}
@@ -175,7 +184,7 @@ class MappingDraft:
             varying.add(self._found[FUND + "quantity"].column.place)  # in other files, if not in this one
         return varying
 
-    def _telling(self) -> list[Column]:
+    def _key_columns(self) -> list[SampleColumn]:
         """Return the columns that identify a trade: its reference or, without one, its terms."""
         names = ("reference",) if "reference" in self._found else _TRADED
         return [self._found[to].column for to in names if to in self._found]
@@ -193,7 +202,7 @@ class MappingDraft:
             if not to.startswith(FUND) and "/" not in g.column.place
         ]
         above = [place for place in dict.fromkeys(above) if place not in self._varying]
-        key = [column.place for column in self._telling() if column.place in above] or above
+        key = [column.place for column in self._key_columns() if column.place in above] or above
         shared = [place for place in above if place not in key]
         joining = self._joining() if "columns" in layout else {}
         tables = {name: value for name, value in layout.items() if name == "records"}
@@ -211,25 +220,25 @@ class MappingDraft:
                 found["told_by_sign"] = self._signs.quantity.place
         return found
 
-    def _review(self) -> DraftReading:
+    def _review(self) -> DraftInterpretation:
         """Describe what the written rules read, and note what is unused or undecided."""
         if currency := self._of(CURRENCY):
             self._used.add(currency.place)
         self.unused = [c for c in self._sketch.columns if c.place not in self._used and any(c.values)]
         read = {to: guess for to, guess in self._found.items() if guess.column.place in self._used}
         dates = [self._of(to) for to in DATES]
-        reading = DraftReading(
+        reading = DraftInterpretation(
             self._sketch, read, self.unused, self._actions.cancel, bool(_date_order(dates))
         )
         self.undecided = list_undecided(reading)
         return reading
 
-    def _currency(self, reading: DraftReading) -> str:
-        column, stated = self._of(CURRENCY), choose_currency(list(find_statements(reading)))
+    def _currency(self, reading: DraftInterpretation) -> str:
+        column, stated = self._of(CURRENCY), choose_currency(list(find_sample_hints(reading)))
         setting = {"at": column.place} if column else {}
         setting["default"] = stated.hints.currency if stated else "JPY"
         remark = f" # as {stated.where} says" if stated else "" if column else " # no field has it"
-        return f"currency = {toml(setting)}{remark}"
+        return f"currency = {format_toml(setting)}{remark}"
 
     def _says(self) -> Iterator[str]:
         """The kinds of message, by the field that says what a record does."""
@@ -237,10 +246,14 @@ class MappingDraft:
         column = self._of(ACTION)
         when = {column.place: [*self._actions.new, *self._actions.amend]} if column else {}
         for kind in self._kinds():
-            yield from ("[[says]]", f'kind = "{kind.value}"', *([f"when = {toml(when)}"] if when else []))
+            yield from (
+                "[[says]]",
+                f'kind = "{kind.value}"',
+                *([f"when = {format_toml(when)}"] if when else []),
+            )
         if column and self._actions.cancel:
             yield from ("[[says]]", f'kind = "{Kind.CANCELLATION.value}"')
-            yield f"when = {toml({column.place: self._actions.cancel})}"
+            yield f"when = {format_toml({column.place: self._actions.cancel})}"
 
     def _kinds(self) -> list[Kind]:
         if self.role is Role.BROKER:
@@ -251,19 +264,21 @@ class MappingDraft:
     def _has_figures(self) -> bool:
         return all(to in self._found for to in _FIGURES)
 
-    def _rule(self, to: str, column: Column | None, why: str = "", **settings: Any) -> DraftRule:
+    def _rule(self, to: str, column: SampleColumn | None, why: str = "", **settings: Any) -> DraftRule:
         """A rule for a column; where there is none, one that a person has to complete."""
         if column is None:
             remark = "the layout needs it, and no field of the sample seems to have it"
             return DraftRule({"at": FILL_IN, "to": to, **settings}, remark)
         self._used.add(column.place)
-        return DraftRule({"at": column.place, "to": to, **settings}, f"{why}: {examples(column.values)}")
+        return DraftRule(
+            {"at": column.place, "to": to, **settings}, f"{why}: {format_examples(column.values)}"
+        )
 
     def _guessed(self, meant: str, to: str = "", **settings: Any) -> DraftRule:
         guess, column = self._found.get(meant), self._of(meant)
         why = guess.why if guess else ""
         if guess and column and not guess.is_sure:
-            self.unsure[column.place] = Unsure(at=column.place, to=to or meant, why=why)
+            self.unsure[column.place] = UncertainGuess(at=column.place, to=to or meant, why=why)
             why = f"{CHECK}, {why}"
         if meant in self._signs.unsigned:
             settings["unsigned"] = True
@@ -284,7 +299,7 @@ class MappingDraft:
         if self._of(order):
             yield self._guessed(order)
         if self._signs.says != SIDE:
-            yield self._guessed(SIDE, codes=codes_of_sides(self._of(SIDE)), required=True)
+            yield self._guessed(SIDE, codes=infer_side_codes(self._of(SIDE)), required=True)
         yield from self._side_by_sign()
         yield from self._security()
         for to in DATES:
@@ -307,7 +322,7 @@ class MappingDraft:
             settings = {"at": self._in_all(signed), "to": self._signs.says, "convert": SIDE_OF_QUANTITY}
             yield DraftRule(settings | ({"required": True} if self._signs.says == SIDE else {}), remark)
 
-    def _in_all(self, column: Column) -> str:
+    def _in_all(self, column: SampleColumn) -> str:
         """The place of a column in all records of a trade."""
         group = column.group or (ROWS if self._joins else "")
         return f"{group}/{column.place}" if group else column.place
@@ -403,37 +418,39 @@ class MappingDraft:
                 "",
                 "# No rule uses these fields. Write one for each that says something of the trade:",
             )
-        yield from (f"# {toml(column.place)}: {examples(column.values)}" for column in self.unused)
+        yield from (
+            f"# {format_toml(column.place)}: {format_examples(column.values)}" for column in self.unused
+        )
         if notes := list(dict.fromkeys(self._sketch.notes))[:_NOTES_MAX]:
             yield from ("", "# No rule can read this text, which stands outside the columns:")
-        yield from (f"# {toml(shortened(note))}" for note in notes)
+        yield from (f"# {format_toml(shortened(note))}" for note in notes)
 
 
-def _guesses(columns: Sequence[Column]) -> dict[str, Guess]:
+def _guesses(columns: Sequence[SampleColumn]) -> dict[str, ColumnGuess]:
     """Guess the columns' meanings. If there is a repeating group, only its columns describe funds."""
     groups = Counter(column.group for column in columns if column.group)
     inside = [column for column in columns if groups and column.group == max(groups, key=groups.__getitem__)]
-    found = {guess.to: guess for guess in guessed([column for column in columns if not column.group])}
+    found = {guess.to: guess for guess in guess_columns([column for column in columns if not column.group])}
     if not inside:
         return found
     if FUND + "quantity" in found:
         found.setdefault("block/quantity", found[FUND + "quantity"])
     above = {to: guess for to, guess in found.items() if not to.startswith(FUND)}
-    of_funds = {guess.to: guess for guess in guessed(inside)}
+    of_funds = {guess.to: guess for guess in guess_columns(inside)}
     own = {to: guess for to, guess in of_funds.items() if to.startswith(FUND)}
     return {**above, **own}
 
 
-def _holds(column: Column | None, fits: Callable[[str], bool]) -> bool:
+def _holds(column: SampleColumn | None, fits: Callable[[str], bool]) -> bool:
     """Return whether a column has values of one kind, but for a few odd ones."""
-    return column is not None and any(map(fits, column.values)) and mostly(column, fits, _USUAL_MIN)
+    return column is not None and any(map(fits, column.values)) and mostly_fits(column, fits, _USUAL_MIN)
 
 
 def _first(at: Any) -> Any:
     return at[0] if isinstance(at, list) else at
 
 
-def _date(column: Column | None, every: Sequence[Column | None]) -> str:
+def _date(column: SampleColumn | None, every: Sequence[SampleColumn | None]) -> str:
     """The converter for the dates of a column. every: columns whose dates have one order."""
     values = [value for value in column.values if value] if column else []
     if any(_OTHER_DAY.search(value) for value in values) and all(map(_ISO_TIME.fullmatch, values)):
@@ -444,9 +461,9 @@ def _date(column: Column | None, every: Sequence[Column | None]) -> str:
     return f"date_{order}_first" if order else "date_slash"
 
 
-def _date_order(columns: Sequence[Column | None]) -> str:
+def _date_order(columns: Sequence[SampleColumn | None]) -> str:
     """Return "day" or "month" if only that can stand first in the columns' dates; else an empty text."""
     values = {value for column in columns if column for value in column.values if value}
-    possible = [{first for first in ORDERS if is_in_order(value, first)} for value in values]
+    possible = [{first for first in ORDERS if is_ordered_date(value, first)} for value in values]
     orders = set(ORDERS).intersection(*filter(None, possible))
     return orders.pop() if len(orders) == 1 else ""

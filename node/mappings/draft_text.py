@@ -28,15 +28,15 @@ class DraftGroup:
     groups: Sequence["DraftGroup"] = ()
 
 
-def undecided_lines(entries: Sequence[str]) -> Iterator[str]:
+def render_undecided(entries: Sequence[str]) -> Iterator[str]:
     """Write the setting that keeps a draft from being used until a person has settled its entries."""
     if entries:
         yield "undecided = [ # settle each entry, then delete it: until then the mapping cannot be used"
-        yield from (f"    {toml(entry)}," for entry in entries)
+        yield from (f"    {format_toml(entry)}," for entry in entries)
         yield "]"
 
 
-def layout_lines(layout: Mapping[str, Any], remarks: Mapping[str, str]) -> Iterator[str]:
+def render_layout(layout: Mapping[str, Any], remarks: Mapping[str, str]) -> Iterator[str]:
     """Yield the TOML lines of [layout] and its nested tables."""
     tables = {name: value for name, value in layout.items() if _is_tables(value)}
     yield "[layout]"
@@ -58,40 +58,47 @@ def _is_tables(value: Any) -> bool:
 def _setting(name: str, value: Any, remark: str = "") -> Iterator[str]:
     """A setting in one line, or a line for each of its tables."""
     behind = f" # {remark}" if remark else ""
-    line = f"{name} = {toml(value)}"
+    line = f"{name} = {format_toml(value)}"
     if not isinstance(value, list) or len(line) <= _WIDTH:
         yield line + behind
         return
     yield f"{name} = [{behind}"
-    yield from (f"    {toml(each)}," for each in value)
+    yield from (f"    {format_toml(each)}," for each in value)
     yield "]"
 
 
-def rule_lines(rule: DraftRule, table: str = "field") -> Iterator[str]:
+def render_rule(rule: DraftRule, table: str = "field") -> Iterator[str]:
     """Yield the TOML lines of one field rule."""
     yield f"[[{table}]]" + (f" # {rule.remark}" if rule.remark else "")
-    yield from (f"{name} = {toml(value)}" for name, value in rule.settings.items())
+    yield from (f"{name} = {format_toml(value)}" for name, value in rule.settings.items())
 
 
-def group_lines(group: DraftGroup, table: str = "group") -> Iterator[str]:
+def render_group(group: DraftGroup, table: str = "group") -> Iterator[str]:
     """Yield the TOML lines of a group, with its rules and nested groups."""
-    yield from ("", f"[[{table}]] # {group.remark}", f"at = {toml(group.at)}", f"to = {toml(group.to)}")
+    yield from (
+        "",
+        f"[[{table}]] # {group.remark}",
+        f"at = {format_toml(group.at)}",
+        f"to = {format_toml(group.to)}",
+    )
     if group.when:
-        yield f"when = {toml(group.when)}"
+        yield f"when = {format_toml(group.when)}"
     for rule in group.rules:
-        yield from rule_lines(rule, f"{table}.field")
+        yield from render_rule(rule, f"{table}.field")
     for inner in group.groups:
-        yield from group_lines(inner, f"{table}.group")
+        yield from render_group(inner, f"{table}.group")
 
 
-def toml(value: Any) -> str:
+def format_toml(value: Any) -> str:
     """Format a value as inline TOML."""
     if isinstance(value, Mapping):
-        return "{ " + ", ".join(f"{_key(name)} = {toml(inner)}" for name, inner in value.items()) + " }"
+        return (
+            "{ " + ", ".join(f"{_key(name)} = {format_toml(inner)}" for name, inner in value.items()) + " }"
+        )
     if isinstance(value, list | tuple):
-        return "[" + ", ".join(map(toml, value)) + "]"
+        return "[" + ", ".join(map(format_toml, value)) + "]"
     return json.dumps(value, ensure_ascii=False).replace("\x7f", "\\u007f")
 
 
 def _key(name: str) -> str:
-    return name if name.isascii() and name.replace("_", "").isalnum() else toml(name)
+    return name if name.isascii() and name.replace("_", "").isalnum() else format_toml(name)

@@ -1,6 +1,6 @@
 """`yakujo map test`: examples of a mapping, each a folder with what goes in and what has to come out.
 
-message.* and said.json      a client's file, and what it says
+message.* and parse_example.json      a client's file, and what it says
 object.json and written.*    a canonical message or an answer, and the bytes that the client gets
 """
 
@@ -15,16 +15,16 @@ from zoneinfo import ZoneInfo
 from pydantic import ValidationError
 
 from adapters.errors import YakujoError
-from adapters.format import Decoded
-from adapters.mapping.mapping import Read, write
+from adapters.format import NativeMessage
+from adapters.mapping.mapping import MappingResult, write_native
 from canonical.answer import Answer
 from canonical.message import MESSAGE, Message
-from node.base.printed import PrintedModel
-from node.mappings.chosen import ChosenMapping, NoMappingError, path_of
-from node.mappings.client_file import client_bytes
-from node.mappings.comparison import ChangedValue, changes
-from node.mappings.trial import reading, whole_messages
-from node.setup.shipped import shared_folder
+from node.base.output_model import OutputModel
+from node.mappings.client_file import read_client_file
+from node.mappings.selection import LoadedMapping, NoMappingError, find_mapping_file
+from node.mappings.tree_diff import ChangedValue, diff_trees
+from node.mappings.trial import apply_mapping, group_fragments
+from node.setup.package_data import shared_folder
 
 _OF_PROJECT: Final = "tests/golden/mapping"
 _HEADER: Final = {"49": "SP1", "56": "CLIENT", "34": "2", "52": "20261120-06:31:02"}
@@ -32,7 +32,7 @@ _HEADER: Final = {"49": "SP1", "56": "CLIENT", "34": "2", "52": "20261120-06:31:
 
 MESSAGE_FILE, SAID, OBJECT, WRITTEN = "message.*", "said.json", "object.json", "written.*"
 
-BESIDE = {
+EXAMPLE_CONTEXT = {
     "@now": datetime(2026, 11, 20, 15, 31, 2, tzinfo=ZoneInfo("Asia/Tokyo")),
     "@message": "J",
     "@echo": {"34": "7"},
@@ -42,7 +42,7 @@ BESIDE = {
 """The context values that a node supplies when writing, fixed for all examples."""
 
 
-class MappingExample(PrintedModel):
+class MappingExample(OutputModel):
     """The result of one mapping example.
 
     changes: deviations. accepted: the output is now the expected one.
@@ -53,22 +53,22 @@ class MappingExample(PrintedModel):
     accepted: bool = False
 
 
-def examples_beside(given: str) -> Path:
+def locate_examples(given: str) -> Path:
     """Return the default folder of a mapping's examples: examples/NAME/ beside the mapping."""
-    path = path_of(given)
+    path = find_mapping_file(given)
     return path.parent / "examples" / path.stem
 
 
-def examples_of(given: str) -> tuple[Path, ...]:
+def find_example_folders(given: str) -> tuple[Path, ...]:
     """Return the folders with a mapping's examples; a shipped mapping's are in the project's tests."""
-    beside, path = examples_beside(given), path_of(given)
+    beside, path = locate_examples(given), find_mapping_file(given)
     project = path.resolve().parent.parent.parent / _OF_PROJECT
     shipped = [project / way / path.parent.name / path.stem for way in ("read", "write")]
     found = tuple(folder for folder in shipped if folder.is_dir())
     return (beside,) if beside.is_dir() or not found else found
 
 
-def outcomes(chosen: ChosenMapping, *folders: Path, accept: bool = False) -> list[MappingExample]:
+def run_example_cases(chosen: LoadedMapping, *folders: Path, accept: bool = False) -> list[MappingExample]:
     """Run the examples in the folders. accept: save outputs as expected. Raises NoMappingError if none."""
     cases = [case for folder in folders for case in sorted(folder.glob("*")) if case.is_dir()]
     found = [example for case in cases for example in _run(chosen, case, accept=accept)]
@@ -80,17 +80,17 @@ def outcomes(chosen: ChosenMapping, *folders: Path, accept: bool = False) -> lis
     return found
 
 
-def _run(chosen: ChosenMapping, case: Path, *, accept: bool) -> Iterator[MappingExample]:
+def _run(chosen: LoadedMapping, case: Path, *, accept: bool) -> Iterator[MappingExample]:
     for file in case.glob(MESSAGE_FILE):
         expected = _json(case / SAID) if (case / SAID).exists() else None
-        found = said(chosen, client_bytes(file))
-        if differing := changes(expected, found):
+        found = parse_example(chosen, read_client_file(file))
+        if differing := diff_trees(expected, found):
             if accept:
                 text = json.dumps(found, indent=1, ensure_ascii=False) + "\n"
                 (case / SAID).write_text(text, encoding="utf-8")
         yield MappingExample(name=case.name, changes=differing, accepted=accept and bool(differing))
     if (case / OBJECT).exists():
-        raw = written(chosen, canonical_in(case / OBJECT))
+        raw = encode_example(chosen, load_canonical(case / OBJECT))
         file = next(case.glob(WRITTEN), case / "written.txt")
         before = file.read_bytes() if file.exists() else b""
         differing = _byte_changes(chosen, before, raw)
@@ -99,13 +99,15 @@ def _run(chosen: ChosenMapping, case: Path, *, accept: bool) -> Iterator[Mapping
         yield MappingExample(name=case.name, changes=differing, accepted=accept and bool(differing))
 
 
-def said(chosen: ChosenMapping, raw: bytes) -> list[dict[str, Any]]:
-    """Parse a client's file into the JSON form that an example's said.json holds."""
-    return [shown(reading(chosen, parts)) for parts in whole_messages(chosen, chosen.decode(raw))]
+def parse_example(chosen: LoadedMapping, raw: bytes) -> list[dict[str, Any]]:
+    """Parse a client's file into the JSON form that an example's parse_example.json holds."""
+    return [
+        to_example_json(apply_mapping(chosen, parts)) for parts in group_fragments(chosen, chosen.decode(raw))
+    ]
 
 
-def shown(read: Read) -> dict[str, Any]:
-    """Convert a parsed message to its form in said.json, leaving out problem texts, which may change."""
+def to_example_json(read: MappingResult) -> dict[str, Any]:
+    """Convert a parsed message to its form in parse_example.json, leaving out problem texts, which may change."""
     problems = [
         {"line": p.line, "field": p.field, "value": p.value, "rule": p.rule.value} for p in read.problems
     ]
@@ -118,7 +120,7 @@ def shown(read: Read) -> dict[str, Any]:
     }
 
 
-def canonical_in(path: Path) -> Answer | Message:
+def load_canonical(path: Path) -> Answer | Message:
     """Load a canonical message or answer from a JSON file. Raises YakujoError if it is neither."""
     raw = path.read_bytes()
     try:
@@ -132,9 +134,9 @@ def canonical_in(path: Path) -> Answer | Message:
         raise YakujoError(f"{path}: {error}") from error
 
 
-def written(chosen: ChosenMapping, value: Answer | Message) -> bytes:
+def encode_example(chosen: LoadedMapping, value: Answer | Message) -> bytes:
     """Encode a canonical message or answer as the bytes that a client would receive."""
-    messages = write(chosen.mapping, value, BESIDE)
+    messages = write_native(chosen.mapping, value, EXAMPLE_CONTEXT)
     if not messages:
         return b""
     codec = chosen.codec
@@ -145,20 +147,20 @@ def written(chosen: ChosenMapping, value: Answer | Message) -> bytes:
     return codec.encode(messages)
 
 
-def _byte_changes(chosen: ChosenMapping, before: bytes, after: bytes) -> tuple[ChangedValue, ...]:
+def _byte_changes(chosen: LoadedMapping, before: bytes, after: bytes) -> tuple[ChangedValue, ...]:
     """Compare two files by their decoded fields."""
     if before == after:
         return ()
     told = [_fields(chosen.decode(raw)) if raw else [] for raw in (before, after)]
     if chosen.settings.carried_alone:
         told = [[{at: one[at] for at in one.keys() - _HEADER} for one in messages] for messages in told]
-        return changes(*told)
-    found = changes(*told)
+        return diff_trees(*told)
+    found = diff_trees(*told)
     lengths = ChangedValue(place="bytes", before=str(len(before)), after=str(len(after)))
     return found or (lengths,)
 
 
-def _fields(messages: Sequence[Decoded]) -> list[Any]:
+def _fields(messages: Sequence[NativeMessage]) -> list[Any]:
     return [message.fields for message in messages]
 
 

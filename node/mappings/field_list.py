@@ -4,7 +4,7 @@ import re
 
 from adapters.catalog import LAYOUTS
 from adapters.errors import YakujoError
-from adapters.layout import Described
+from adapters.layout import FieldSpecification
 
 _ENTRY = re.compile(
     r"^(?:\d{6})?[ \t]*(?P<level>\d\d?)[ \t]+(?P<name>[\w-]+)"
@@ -19,7 +19,7 @@ class FieldListError(YakujoError):
     """A client's field specification cannot be used; the text says how to supply it."""
 
 
-def described(raw: bytes) -> Described:
+def parse_field_list(raw: bytes) -> FieldSpecification:
     """Parse a field specification into rows keyed by column name. Raises FieldListError."""
     text = raw.decode("utf-8", "ignore")
     if rows := _of_copybook(text):
@@ -35,7 +35,7 @@ def described(raw: bytes) -> Described:
     )
 
 
-def _of_copybook(text: str) -> Described:
+def _of_copybook(text: str) -> FieldSpecification:
     """The elementary items, each with the kind of its record; empty for any other text."""
     rows, kind = [], "detail"
     for entry in _ENTRY.finditer(text):

@@ -16,7 +16,7 @@ UNKNOWN_SCALE: Final = 0
 
 
 @dataclass(frozen=True, slots=True)
-class Hints:
+class FigureHints:
     """The currency, unit, tax and percent markers found in a text.
 
     currency: an ISO code; "$" for any dollar, "GBX" for pence, "?" for several different ones.
@@ -163,12 +163,12 @@ _ORDINARY_STATUS: Final = re.compile(
 )
 
 
-def find_hints(text: str) -> Hints:
+def find_hints(text: str) -> FigureHints:
     """Return what a title, header or cell states about figures."""
     text = _normalize(text)
     scales = list(_find_scales(text))
     has_tax, lacks_tax = _WITH_TAX.search(text), _WITHOUT_TAX.search(text)
-    return Hints(
+    return FigureHints(
         currency=_find_currency(text),
         scale=_only_scale(one.factor for one in scales if not one.of),
         quantity_scale=_only_scale(one.factor for one in scales if one.of == "quantity"),
@@ -178,7 +178,7 @@ def find_hints(text: str) -> Hints:
     )
 
 
-def find_format_hints(number_format: str) -> Hints:
+def find_format_hints(number_format: str) -> FigureHints:
     """Return what a cell's number format states about its stored value.
 
     `#,##0,"千円"` divides by a thousand to show the value, so the stored value has no scale.

@@ -5,8 +5,8 @@ from collections.abc import Mapping
 from decimal import Decimal
 from typing import Final
 
-from adapters.layout import Column
-from node.mappings.meanings import FUND, numbers
+from adapters.layout import SampleColumn
+from node.mappings.column_guess import FUND, parse_numbers
 
 _PRICE: Final = "block/price"
 _QUANTITIES: Final = (FUND + "quantity", "block/quantity")
@@ -16,26 +16,28 @@ _PERCENT: Final = (Decimal("0.005"), Decimal("0.02"))
 _OF_BONDS: Final = re.compile(r"[%％]|percent|face|nominal|\bpar\b|par.?amount|額面", re.IGNORECASE)
 
 
-def converter_of_uploaded_prices(found: Mapping[str, Column]) -> str:
+def choose_upload_price_converter(found: Mapping[str, SampleColumn]) -> str:
     """Choose how an upload's prices are read: in percent only if its columns also speak of bonds.
 
     Nobody reviews the mapping of an upload, and prices in pence give the same ratio.
     """
     names = (found[to].name for to in (_PRICE, *_QUANTITIES) if to in found)
-    has_interest = FUND + "accrued" in found and any(numbers(found[FUND + "accrued"]))
+    has_interest = FUND + "accrued" in found and any(parse_numbers(found[FUND + "accrued"]))
     return (
-        converter_of_prices(found) if has_interest or any(map(_OF_BONDS.search, names)) else "grouped_price"
+        choose_price_converter(found)
+        if has_interest or any(map(_OF_BONDS.search, names))
+        else "grouped_price"
     )
 
 
-def converter_of_prices(found: Mapping[str, Column]) -> str:
+def choose_price_converter(found: Mapping[str, SampleColumn]) -> str:
     """Choose the price converter, percent or plain, from the amounts. found: the columns by meaning."""
     quantity, amount = (
         next((found[to] for to in names if to in found), None) for names in (_QUANTITIES, _AMOUNTS)
     )
     if quantity is None or amount is None or _PRICE not in found:
         return "grouped_price"
-    rows = zip(numbers(quantity), numbers(found[_PRICE]), numbers(amount), strict=False)
+    rows = zip(parse_numbers(quantity), parse_numbers(found[_PRICE]), parse_numbers(amount), strict=False)
     parts = [abs(paid / (units * price)) for units, price, paid in rows if units and price]
     least, most = _PERCENT
     return "percent_price" if parts and all(least < part < most for part in parts) else "grouped_price"

@@ -8,7 +8,7 @@ from decimal import Decimal
 from functools import partial
 from typing import Any
 
-from adapters.format import Decoded
+from adapters.format import NativeMessage
 from adapters.mapping.mapping import (
     BROKER,
     COUNTERPARTY,
@@ -17,35 +17,35 @@ from adapters.mapping.mapping import (
     RAW,
     SENDER,
     ZONE,
-    Complete,
-    Read,
-    located,
-    read,
+    Completer,
+    MappingResult,
+    locate_problems,
+    read_native,
 )
-from adapters.mapping.parts import gather
-from adapters.mapping.paths import first, parse_path
+from adapters.mapping.multipart import read_parts
+from adapters.mapping.paths import get_first, parse_path
 from adapters.mapping.read import ValueOrigin
 from adapters.mapping.rules import PartsRule
-from adapters.mapping.spelling import respelt, with_values
-from adapters.mapping.unused import unused
+from adapters.mapping.spelling_variants import clear_null_markers, normalize_spelling
+from adapters.mapping.unused_fields import find_unused_fields
 from canonical.amounts import plain
 from canonical.message import CLASSES, Kind
 from canonical.problems import Problem, Rule
-from node.base.printed import PrintedModel
-from node.clients.code_lookup import Directory
-from node.clients.defaults import DoubleCheck
+from node.base.output_model import OutputModel
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.defaults import ConsistencyChecker
 from node.clients.parsing import text_at
 from node.clients.scale import is_scale_problem
-from node.clients.self_check import self_checked
-from node.inbound.multipart import place_of_part
-from node.mappings.chosen import ChosenMapping, NoMappingError
+from node.clients.self_check import check_consistency
+from node.inbound.multipart import locate_numbered_part
+from node.mappings.selection import LoadedMapping, NoMappingError
 from node.network.network_file import Network
-from node.network.stand_in import network_of_two
+from node.network.placeholder import build_placeholder_network
 
 _CLIENT, _OTHER = "5493001KJTIIGC8Y1R12", "529900T8BM49AURSDO55"  # who stand in for the two institutions
 
 
-class TriedField(PrintedModel):
+class MappingTrialField(OutputModel):
     """One field in the output of `map try`: the native value beside its canonical result.
 
     line: None in formats without lines. native, text: the sender's field and text. canonical, value: the
@@ -62,7 +62,7 @@ class TriedField(PrintedModel):
     unused: bool = False
 
 
-class TriedMessage(PrintedModel):
+class MappingTrialMessage(OutputModel):
     """One native message in the output of `map try`. kinds: its canonical kinds. silent: validly has none."""
 
     line: int | None
@@ -72,38 +72,42 @@ class TriedMessage(PrintedModel):
     reference: str
     rejected: bool
     silent: bool
-    fields: tuple[TriedField, ...]
+    fields: tuple[MappingTrialField, ...]
 
 
-class TriedFile(PrintedModel):
+class MappingTrial(OutputModel):
     """The result of `map try` for one file. rejected: the number of rejected messages."""
 
     mappings: tuple[str, ...]
-    messages: tuple[TriedMessage, ...]
+    messages: tuple[MappingTrialMessage, ...]
     rejected: int
 
 
-def tried(raw: bytes, mappings: Mapping[str, ChosenMapping], network: Network | None = None) -> TriedFile:
+def try_mappings(
+    raw: bytes, mappings: Mapping[str, LoadedMapping], network: Network | None = None
+) -> MappingTrial:
     """Run a file's bytes through `mappings`, keyed by native type, and report on every field.
 
     network: supplies the calendars for dates that the file omits; None for weekdays.
     """
-    complete = DoubleCheck(Directory(network or network_of_two(_OTHER, _CLIENT)))
+    complete = ConsistencyChecker(MasterDataIndex(network or build_placeholder_network(_OTHER, _CLIENT)))
     one, *_ = mappings.values()
     messages = []
     for parts in _together(one.decode(raw), mappings):
         head = parts[0]
-        own = mappings.get(one.settings.read_as(head.message, mappings))
+        own = mappings.get(one.settings.resolve_message_type(head.message, mappings))
         if own is None or (head.problems and not head.fields):
             messages.append(_unread(head, mappings))
         else:
             messages.append(_tried(own, parts, complete))
     names = tuple(dict.fromkeys(each.name for each in mappings.values()))
     rejected = sum(message.rejected for message in messages)
-    return TriedFile(mappings=names, messages=tuple(messages), rejected=rejected)
+    return MappingTrial(mappings=names, messages=tuple(messages), rejected=rejected)
 
 
-def reading(chosen: ChosenMapping, parts: Sequence[Decoded], complete: Complete = LEFT) -> Read:
+def apply_mapping(
+    chosen: LoadedMapping, parts: Sequence[NativeMessage], complete: Completer = LEFT
+) -> MappingResult:
     """Map the parts of one native message. Raises NoMappingError if the mapping only writes.
 
     complete: adds derived values, as a node does.
@@ -113,10 +117,10 @@ def reading(chosen: ChosenMapping, parts: Sequence[Decoded], complete: Complete 
         if chosen.mapping.custodian:
             text = "it reads what a custodian says, which only a node can try that has instructed it"
         raise NoMappingError(f"{chosen.name}: {text}")
-    return read(chosen.mapping, parts, given_to(chosen), complete)
+    return read_native(chosen.mapping, parts, build_trial_context(chosen), complete)
 
 
-def given_to(chosen: ChosenMapping) -> dict[str, str]:
+def build_trial_context(chosen: LoadedMapping) -> dict[str, str]:
     """Build the context values that a mapping needs, with two placeholder institutions."""
     mapping = chosen.mapping
     speaks = any(rule.to[0] == "broker/lei" and SENDER in rule.at for rule in mapping.field)
@@ -125,13 +129,17 @@ def given_to(chosen: ChosenMapping) -> dict[str, str]:
     return {**given, COUNTERPARTY: _OTHER} if mapping.looks_up or mapping.looks_up_own else given
 
 
-def whole_messages(chosen: ChosenMapping, messages: Sequence[Decoded]) -> Iterator[list[Decoded]]:
+def group_fragments(
+    chosen: LoadedMapping, messages: Sequence[NativeMessage]
+) -> Iterator[list[NativeMessage]]:
     """Group native messages so that the fragments of one logical message are together."""
     return _together(messages, {chosen.mapping.message: chosen})
 
 
-def _together(messages: Sequence[Decoded], mappings: Mapping[str, ChosenMapping]) -> Iterator[list[Decoded]]:
-    groups: dict[object, dict[int, Decoded]] = {}
+def _together(
+    messages: Sequence[NativeMessage], mappings: Mapping[str, LoadedMapping]
+) -> Iterator[list[NativeMessage]]:
+    groups: dict[object, dict[int, NativeMessage]] = {}
     for count, message in enumerate(messages):
         own = mappings.get(message.message)
         key, number = _place(own.mapping.parts if own else None, message) or (count, 0)
@@ -140,24 +148,24 @@ def _together(messages: Sequence[Decoded], mappings: Mapping[str, ChosenMapping]
         yield [group[number] for number in sorted(group)]
 
 
-def _place(rule: PartsRule | None, message: Decoded) -> tuple[object, int | None] | None:
+def _place(rule: PartsRule | None, message: NativeMessage) -> tuple[object, int | None] | None:
     """Return a fragment's group key, and its number if fragments are numbered."""
     if rule is None or not all(condition.holds(message.fields) for condition in rule.conditions):
         return None
     if rule.last:
-        is_part = first(message.fields, parse_path(rule.last)) is not None
+        is_part = get_first(message.fields, parse_path(rule.last)) is not None
         return (text_at(message, rule.key), None) if is_part else None
-    place = place_of_part("", message.message, rule, message)
+    place = locate_numbered_part("", message.message, rule, message)
     return (place.group, place.number) if place is not None else None
 
 
-def _unread(message: Decoded, mappings: Mapping[str, ChosenMapping]) -> TriedMessage:
+def _unread(message: NativeMessage, mappings: Mapping[str, LoadedMapping]) -> MappingTrialMessage:
     """A message for which there is no mapping, or of which no field could be read."""
     problems = list(message.problems)
     if not problems:
         text = f"no mapping reads this message; there are some for {', '.join(mappings)}"
         problems = [Problem(field="message", value=message.message[:64], rule=Rule.UNSUPPORTED, text=text)]
-    return TriedMessage(
+    return MappingTrialMessage(
         line=message.line,
         message=message.message,
         mapping="",
@@ -169,15 +177,15 @@ def _unread(message: Decoded, mappings: Mapping[str, ChosenMapping]) -> TriedMes
     )
 
 
-def _tried(chosen: ChosenMapping, parts: Sequence[Decoded], complete: Complete) -> TriedMessage:
-    locate = partial(located, chosen.mapping, parts, given_to(chosen))
-    said = self_checked(chosen.mapping, parts, reading(chosen, parts, complete), locate)
+def _tried(chosen: LoadedMapping, parts: Sequence[NativeMessage], complete: Completer) -> MappingTrialMessage:
+    locate = partial(locate_problems, chosen.mapping, parts, build_trial_context(chosen))
+    said = check_consistency(chosen.mapping, parts, apply_mapping(chosen, parts, complete), locate)
     goes_on = _goes_on(chosen.mapping.parts, parts)
     if goes_on:  # the rest of the sum comes with the other parts
         said = replace(
             said, problems=tuple(p for p in said.problems if p.rule is not Rule.SUM or is_scale_problem(p))
         )
-    return TriedMessage(
+    return MappingTrialMessage(
         line=parts[0].line,
         message=parts[0].message,
         mapping=chosen.name,
@@ -189,18 +197,20 @@ def _tried(chosen: ChosenMapping, parts: Sequence[Decoded], complete: Complete) 
     )
 
 
-def _goes_on(rule: PartsRule | None, parts: Sequence[Decoded]) -> bool:
+def _goes_on(rule: PartsRule | None, parts: Sequence[NativeMessage]) -> bool:
     """Whether further parts follow that are not in the file."""
     return rule is not None and bool(rule.last) and all(text_at(part, rule.last) == "N" for part in parts)
 
 
-def _fields(chosen: ChosenMapping, parts: Sequence[Decoded], said: Read) -> Iterator[TriedField]:
+def _fields(
+    chosen: LoadedMapping, parts: Sequence[NativeMessage], said: MappingResult
+) -> Iterator[MappingTrialField]:
     """The fields in the order of the rules, then problems that stand at none of them, then what is unused."""
     says = said.kinds or tuple(rule.kind for rule in chosen.mapping.says)
     each = {rule.each for rule in chosen.mapping.says}
     wanted = frozenset(each).union(*(CLASSES[kind].model_fields for kind in says))
-    parts = [respelt(chosen.mapping, with_values(chosen.mapping, part)) for part in parts]
-    traced = gather(chosen.mapping, parts, given_to(chosen), wanted, traced=True)
+    parts = [normalize_spelling(chosen.mapping, clear_null_markers(chosen.mapping, part)) for part in parts]
+    traced = read_parts(chosen.mapping, parts, build_trial_context(chosen), wanted, traced=True)
     problems = list(said.problems)
     for place, origin in (traced.places or {}).items():
         if place.rpartition("/")[2].startswith("@") or place.partition("/")[0] not in wanted:
@@ -210,7 +220,7 @@ def _fields(chosen: ChosenMapping, parts: Sequence[Decoded], said: Read) -> Iter
         own = _at(problems, origin)
         for problem in own:
             problems.remove(problem)
-        yield TriedField(
+        yield MappingTrialField(
             line=origin.line,
             native=origin.field,
             text=origin.text,
@@ -223,7 +233,7 @@ def _fields(chosen: ChosenMapping, parts: Sequence[Decoded], said: Read) -> Iter
     told = {problem.field for problem in said.problems}
     seen = set()
     for part in parts if said.kinds else ():
-        for problem in unused(chosen.mapping, part):
+        for problem in find_unused_fields(chosen.mapping, part):
             shared = part.fields.get(problem.field.rpartition("/")[2])  # of a row: it stands above it too
             place = re.sub(r"\[\d+\]", "", problem.field)
             if problem.value and place not in seen and problem.field not in told and shared != problem.value:
@@ -236,8 +246,8 @@ def _at(problems: Sequence[Problem], origin: ValueOrigin) -> list[Problem]:
     return [problem for problem in problems if (problem.field, problem.line) == (origin.field, origin.line)]
 
 
-def _problem_alone(problem: Problem) -> TriedField:
-    return TriedField(
+def _problem_alone(problem: Problem) -> MappingTrialField:
+    return MappingTrialField(
         line=problem.line,
         native=problem.field,
         text=problem.value,

@@ -5,9 +5,9 @@ from datetime import UTC, datetime, timedelta
 from cryptography.x509 import load_pem_x509_certificate
 
 from adapters.messages import CodedText
-from adapters.secret_files import exposure
+from adapters.secret_files import check_key_exposure
 from node.nats.config import ROUTE_FILE
-from node.nats.route_certificates import certificate_ends
+from node.nats.route_certificates import read_certificate_expiry
 from node.setup.data_folder import server_folder
 from node.setup.settings import NodeSettings
 
@@ -16,20 +16,22 @@ DAYS_MIN = 30
 
 def certificate_faults(settings: NodeSettings) -> dict[str, CodedText]:
     """Return alarm texts, by alarm key, for expiring certificates and exposed private keys."""
-    return {**ending_certificates(settings), **open_keys(settings)}
+    return {**find_expiring_certificates(settings), **find_exposed_keys(settings)}
 
 
-def open_keys(settings: NodeSettings) -> dict[str, CodedText]:
+def find_exposed_keys(settings: NodeSettings) -> dict[str, CodedText]:
     """Return alarms for TLS keys that any local user can read. The node still serves with them."""
     files = {"api": settings.api, "page": settings.page, "metrics": settings.metrics}
     return {
         f"certificate/{section} key": CodedText("alarm_key_exposed", section=section, reason=fault)
         for section, served in files.items()
-        if served is not None and served.key_file is not None and (fault := exposure(served.key_file))
+        if served is not None
+        and served.key_file is not None
+        and (fault := check_key_exposure(served.key_file))
     }
 
 
-def ending_certificates(settings: NodeSettings) -> dict[str, CodedText]:
+def find_expiring_certificates(settings: NodeSettings) -> dict[str, CodedText]:
     """Return alarm texts, by key, for certificates that are unreadable or expire within 30 days."""
     soon, found = datetime.now(UTC) + timedelta(days=DAYS_MIN), {}
     for section, served in (("api", settings.api), ("page", settings.page), ("metrics", settings.metrics)):
@@ -48,7 +50,7 @@ def ending_certificates(settings: NodeSettings) -> dict[str, CodedText]:
             )
     route_file = server_folder(settings) / ROUTE_FILE
     if route_file.exists():  # renewed long before, by a node that can
-        last = certificate_ends(route_file)
+        last = read_certificate_expiry(route_file)
         if last is None:
             found["certificate/routes"] = CodedText("alarm_route_certificate_unreadable")
         elif last < soon:

@@ -7,7 +7,7 @@ from typing import Final
 
 from adapters.messages import CodedText
 from node.setup.settings import ClientSettings
-from node.store.store import each
+from node.store.store import fetch_all
 
 HOURS_TOLD: Final = 24  # since the last one
 _IN_VAIN = """
@@ -15,7 +15,7 @@ _IN_VAIN = """
 """
 
 
-def answers_in_vain(
+def check_custodian_answers(
     connection: sqlite3.Connection, clients: Iterable[ClientSettings], now: int
 ) -> dict[str, CodedText]:
     """Return alarms for custodians with an answer rejected in the last 24 hours. now: in microseconds."""
@@ -23,5 +23,5 @@ def answers_in_vain(
     since = now - HOURS_TOLD * 3_600_000_000
     return {
         f"custodian answer/{name}": CodedText("alarm_custodian_answer", client=name)
-        for (name,) in (each(connection, _IN_VAIN, since, json.dumps(custodians)) if custodians else ())
+        for (name,) in (fetch_all(connection, _IN_VAIN, since, json.dumps(custodians)) if custodians else ())
     }

@@ -8,10 +8,10 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, time
 
-from node.contracts.waiting import NodeState
-from node.guard.state import Condition
+from node.contracts.matching_status import NodeState
+from node.guard.state import ServerCondition
 from node.inspection.status import NodeStatus
-from node.monitoring.concerns import KINDS, concerns_of, kind_of
+from node.monitoring.current_alarms import KINDS, alarm_kind, list_current_alarms
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 
@@ -38,7 +38,7 @@ class Metric:
                 yield f"{self.name}{{{named}}} {value!r}" if named else f"{self.name} {value!r}"
 
 
-def exposition(status: NodeStatus) -> str:
+def render_metrics(status: NodeStatus) -> str:
     """Render all metrics of a node in Prometheus text format."""
     return "".join(f"{line}\n" for metric in METRICS for line in metric.lines(status))
 
@@ -53,17 +53,17 @@ def _states(status: NodeStatus) -> Iterator[Sample]:
 
 def _watchdog(status: NodeStatus) -> Iterator[Sample]:
     found = status.guard
-    return (({"state": word.value}, int(found.word is word)) for word in Condition if found is not None)
+    return (({"state": word.value}, int(found.word is word)) for word in ServerCondition if found is not None)
 
 
 def _alarms(status: NodeStatus) -> Iterator[Sample]:
-    found = Counter(kind_of(alarm.about) for alarm in concerns_of(status))
+    found = Counter(alarm_kind(alarm.about) for alarm in list_current_alarms(status))
     return (({"kind": kind}, found[kind]) for kind in dict.fromkeys((*KINDS, *found)))
 
 
 def _unmatched(status: NodeStatus) -> Iterator[Sample]:
     """By the two institutions that the alarms are about."""
-    about = [alarm.about.split("/") for alarm in status.alarms if kind_of(alarm.about) == "unmatched"]
+    about = [alarm.about.split("/") for alarm in status.alarms if alarm_kind(alarm.about) == "unmatched"]
     pairs = Counter((broker, investor) for _, broker, investor, *_ in about)
     return (({"broker": broker, "investor": investor}, days) for (broker, investor), days in pairs.items())
 

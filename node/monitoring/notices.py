@@ -7,9 +7,9 @@ from typing import Literal
 
 from pydantic import BaseModel, ConfigDict
 
-from node.base.printed import PrintedModel
-from node.inspection.status import Alarm
-from node.monitoring.concerns import kind_of
+from node.base.output_model import OutputModel
+from node.inspection.status import StatusAlarm
+from node.monitoring.current_alarms import alarm_kind
 
 WAITING_MAX = 1_000  # for one receiver; beyond that the oldest are left out
 
@@ -17,7 +17,7 @@ State = Literal["raised", "over", "test"]
 WORDS: dict[State, str] = {"raised": "alarm", "over": "over", "test": "test"}
 
 
-class Notice(PrintedModel):
+class AlarmNotice(OutputModel):
     """A notification that an alarm was raised or has ended. id: unchanged on retries.
 
     at: when the alarm was raised, or when this node saw it end.
@@ -32,22 +32,22 @@ class Notice(PrintedModel):
     at: datetime
 
 
-class NoticeBook(BaseModel):
+class NoticeQueue(BaseModel):
     """The notifier's saved state. raised: active alarms by key. waiting: unsent notices by receiver."""
 
     model_config = ConfigDict(frozen=True, extra="ignore")
 
-    raised: dict[str, Alarm] = {}
-    waiting: dict[str, tuple[Notice, ...]] = {}
+    raised: dict[str, StatusAlarm] = {}
+    waiting: dict[str, tuple[AlarmNotice, ...]] = {}
 
 
-def noted(
-    book: NoticeBook, alarms: Iterable[Alarm], receivers: Iterable[str], sp: str, now: datetime
-) -> NoticeBook:
+def queue_notices(
+    book: NoticeQueue, alarms: Iterable[StatusAlarm], receivers: Iterable[str], sp: str, now: datetime
+) -> NoticeQueue:
     """Return the queue with notices for new and ended alarms. A new receiver gets all active ones."""
     found = {alarm.about: book.raised.get(alarm.about, alarm) for alarm in alarms}
     ended = [
-        notice_of(sp, "over", about, alarm.text, now)
+        build_notice(sp, "over", about, alarm.text, now)
         for about, alarm in book.raised.items()
         if about not in found
     ]
@@ -55,28 +55,28 @@ def noted(
     for name in receivers:
         known = book.raised if name in book.waiting else {}
         begun = [
-            notice_of(sp, "raised", about, alarm.text, alarm.raised)
+            build_notice(sp, "raised", about, alarm.text, alarm.raised)
             for about, alarm in found.items()
             if about not in known
         ]
         before = (*book.waiting[name], *ended) if name in book.waiting else ()
         waiting[name] = (*before, *begun)[-WAITING_MAX:]
-    return NoticeBook(raised=found, waiting=waiting)
+    return NoticeQueue(raised=found, waiting=waiting)
 
 
-def taken(book: NoticeBook, receiver: str, notice: Notice) -> NoticeBook:
+def mark_delivered(book: NoticeQueue, receiver: str, notice: AlarmNotice) -> NoticeQueue:
     """Return the queue without a notice that a receiver has accepted."""
     left = tuple(one for one in book.waiting.get(receiver, ()) if one.id != notice.id)
     return book.model_copy(update={"waiting": {**book.waiting, receiver: left}})
 
 
-def notice_of(sp: str, state: State, about: str, text: str, at: datetime) -> Notice:
+def build_notice(sp: str, state: State, about: str, text: str, at: datetime) -> AlarmNotice:
     """Build an alarm notice with a new id. `text` is prefixed with the node's name and the state."""
-    return Notice(
+    return AlarmNotice(
         id=secrets.token_hex(16),
         sp=sp,
         state=state,
-        kind=kind_of(about),
+        kind=alarm_kind(about),
         about=about,
         text=f"Yakujo {sp}: {WORDS[state]}: {text}",
         at=at,

@@ -1,6 +1,6 @@
 """Send alarm notices to the webhook and mail server configured in node.toml.
 
-Each sender returns the receiver's response, and raises NotTakenError if the notice was not accepted.
+Each sender returns the receiver's response, and raises NoticeDeliveryError if the notice was not accepted.
 """
 
 import asyncio
@@ -16,8 +16,8 @@ from zoneinfo import ZoneInfo
 import aiohttp
 
 from adapters.errors import YakujoError
-from adapters.secret_files import SecretFileError, secret_text_in
-from node.monitoring.notices import WORDS, Notice
+from adapters.secret_files import SecretFileError, read_secret_text
+from node.monitoring.notices import WORDS, AlarmNotice
 from node.setup.settings import AlarmSettings, MailSettings, WebhookSettings
 
 ANSWER_SECONDS = 15.0
@@ -26,14 +26,14 @@ ANSWER_CHARACTERS_MAX = 200
 _ENCRYPTION = (ssl.SSLError, smtplib.SMTPNotSupportedError, smtplib.SMTPServerDisconnected)
 """Errors which suggest that the mail server expects another kind of encryption."""
 
-Send = Callable[[Notice], Awaitable[str]]
+Send = Callable[[AlarmNotice], Awaitable[str]]
 
 
-class NotTakenError(YakujoError):
+class NoticeDeliveryError(YakujoError):
     """Raised when a receiver does not accept an alarm notice. The text says why, without secrets."""
 
 
-def receivers_of(alarms: AlarmSettings, time_zone: str) -> dict[str, Send]:
+def build_senders(alarms: AlarmSettings, time_zone: str) -> dict[str, Send]:
     """Return a send function for each configured receiver, by section name. time_zone: for mail."""
     found: dict[str, Send] = {}
     if alarms.webhook is not None:
@@ -43,7 +43,7 @@ def receivers_of(alarms: AlarmSettings, time_zone: str) -> dict[str, Send]:
     return found
 
 
-async def _post(webhook: WebhookSettings, notice: Notice) -> str:
+async def _post(webhook: WebhookSettings, notice: AlarmNotice) -> str:
     """POST a notice. Redirects are not followed, and the URL, possibly a secret, is never reported."""
     headers = {"Content-Type": "application/json"}
     if webhook.token_file is not None:
@@ -58,34 +58,38 @@ async def _post(webhook: WebhookSettings, notice: Notice) -> str:
         ):
             said = await answer.content.read(ANSWER_CHARACTERS_MAX)
     except TimeoutError as error:
-        raise NotTakenError(f"no answer within {ANSWER_SECONDS:.0f} seconds") from error
+        raise NoticeDeliveryError(f"no answer within {ANSWER_SECONDS:.0f} seconds") from error
     except (aiohttp.ClientError, OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or type(error).__name__
-        raise NotTakenError(f"the address cannot be reached: {reason}") from error
+        raise NoticeDeliveryError(f"the address cannot be reached: {reason}") from error
     told = _line(f"{answer.status} {answer.reason or ''} {said.decode(errors='replace')}")
     if not answer.ok or answer.status >= 300:  # noqa: PLR2004 - a redirection
-        raise NotTakenError(f"the address answered: {told}")
+        raise NoticeDeliveryError(f"the address answered: {told}")
     return told
 
 
-async def _mail(mail: MailSettings, zone: ZoneInfo, notice: Notice) -> str:
+async def _mail(mail: MailSettings, zone: ZoneInfo, notice: AlarmNotice) -> str:
     password = _secret(mail.password_file) if mail.password_file is not None else ""
     try:
         refused = await asyncio.to_thread(_hand_over, mail, password, _letter(mail, zone, notice))
     except smtplib.SMTPRecipientsRefused as error:
-        raise NotTakenError(f"the mail server takes it for nobody: {_refusals(error.recipients)}") from error
+        raise NoticeDeliveryError(
+            f"the mail server takes it for nobody: {_refusals(error.recipients)}"
+        ) from error
     except smtplib.SMTPResponseException as error:
-        raise NotTakenError(
+        raise NoticeDeliveryError(
             f"the mail server answered: {_answer(error.smtp_code, error.smtp_error)}"
         ) from error
     except TimeoutError as error:
-        raise NotTakenError(f"no answer from the mail server within {ANSWER_SECONDS:.0f} seconds") from error
+        raise NoticeDeliveryError(
+            f"no answer from the mail server within {ANSWER_SECONDS:.0f} seconds"
+        ) from error
     except (smtplib.SMTPException, OSError) as error:
         reason = getattr(error, "strerror", None) or str(error)
         text = f"the mail server cannot be used: {_line(reason).removesuffix('.')}"
         if isinstance(error, _ENCRYPTION) and not isinstance(error, ssl.SSLCertVerificationError):
             text += f'. Perhaps port {mail.port} needs another security in node.toml than "{mail.security}"'
-        raise NotTakenError(text) from error
+        raise NoticeDeliveryError(text) from error
     count = len(mail.recipients) - len(refused)
     beside = f", but not for {_refusals(refused)}" if refused else ""
     return f"the mail server has taken it for {count} recipient{'s' if count > 1 else ''}{beside}"
@@ -109,7 +113,7 @@ def _hand_over(mail: MailSettings, password: str, letter: EmailMessage) -> dict[
         return refused
 
 
-def _letter(mail: MailSettings, zone: ZoneInfo, notice: Notice) -> EmailMessage:
+def _letter(mail: MailSettings, zone: ZoneInfo, notice: AlarmNotice) -> EmailMessage:
     letter, since = EmailMessage(), notice.at.astimezone(zone)
     letter["Subject"] = f"Yakujo {notice.sp}: {WORDS[notice.state]}: {notice.kind}"
     letter["From"], letter["To"] = mail.sender, ", ".join(mail.recipients)
@@ -122,9 +126,9 @@ def _letter(mail: MailSettings, zone: ZoneInfo, notice: Notice) -> EmailMessage:
 
 def _secret(source: object) -> str:
     try:
-        return secret_text_in(str(source))
+        return read_secret_text(str(source))
     except SecretFileError as error:
-        raise NotTakenError(str(error)) from error
+        raise NoticeDeliveryError(str(error)) from error
 
 
 def _refusals(recipients: dict[str, tuple[int, bytes]]) -> str:

@@ -12,13 +12,13 @@ from adapters.messages import CodedText
 from node.base import cbor
 from node.ledger.ledger import Ledger, LedgerUnavailableError
 from node.replica.checkpoints import signed_size
-from node.store.alarms import is_raised
-from node.store.store import setting
+from node.store.alarms import is_alarm_active
+from node.store.store import read_setting
 
 _FIRST_ENTRY = cbor.encode([0, 0, 1])  # a question that each node answers: node.replica.divergence
 
 
-async def members_away(ledger: Ledger, own: str, members: Iterable[str]) -> frozenset[str]:
+async def find_unreachable_members(ledger: Ledger, own: str, members: Iterable[str]) -> frozenset[str]:
     """Return the other members whose nodes do not respond to a request now."""
 
     async def is_away(sp: str) -> bool:
@@ -41,7 +41,7 @@ class _Silence(NamedTuple):
     shown: str
 
 
-class SilentMembers:
+class SilentMemberDetector:
     """Detector of members that stop responding or signing. sp: this node's. seconds: a monotonic clock."""
 
     def __init__(self, sp: str, seconds: Callable[[], float]) -> None:
@@ -49,7 +49,7 @@ class SilentMembers:
         self._seconds = seconds
         self._silent: dict[str, _Silence] = {}
 
-    def look(
+    def check(
         self,
         connection: sqlite3.Connection,
         members: Iterable[str],
@@ -61,7 +61,7 @@ class SilentMembers:
 
         shown: the current time as text. An alarm stays until the member is back, even across restarts.
         """
-        traffic, now = int(setting(connection, "traffic") or 0), self._seconds()
+        traffic, now = int(read_setting(connection, "traffic") or 0), self._seconds()
         before, self._silent = self._silent, {}
         for sp in members:
             signed = signed_size(connection, sp)
@@ -75,5 +75,5 @@ class SilentMembers:
                 "alarm_member_away" if sp in away else "alarm_member_not_signing", sp=sp, since=silence.shown
             )
             for about, (sp, silence) in abouts.items()
-            if now - silence.since > seconds_max or is_raised(connection, about)
+            if now - silence.since > seconds_max or is_alarm_active(connection, about)
         }

@@ -12,10 +12,10 @@ from urllib.parse import urlsplit
 import structlog
 
 from adapters.errors import YakujoError
-from adapters.secret_files import SecretFileError, secret_text_in
+from adapters.secret_files import SecretFileError, read_secret_text
 from node.inspection.status import NodeStatus
 from node.monitoring.metrics import METRICS, Metric
-from node.monitoring.sampling import Sampler
+from node.monitoring.status_sampler import StatusSampler
 from node.setup.settings import NodeSettings, SettingsError, TelemetrySettings
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ USUAL_PATH = "/v1/metrics"  # where a collector takes metrics, if the address na
 log = structlog.get_logger(__name__)
 
 
-class Collector:
+class TelemetryExporter:
     """Exporter of metrics to an OpenTelemetry collector. Raises SettingsError without library or token."""
 
     def __init__(self, sp: str, wanted: TelemetrySettings) -> None:
@@ -60,12 +60,12 @@ class Collector:
         self._exporter.shutdown()
 
 
-def collector_of(settings: NodeSettings) -> Collector | None:
+def build_exporter(settings: NodeSettings) -> TelemetryExporter | None:
     """Build the OpenTelemetry exporter; None without a [telemetry] section. Raises SettingsError."""
-    return Collector(settings.sp, settings.telemetry) if settings.telemetry is not None else None
+    return TelemetryExporter(settings.sp, settings.telemetry) if settings.telemetry is not None else None
 
 
-async def send_metrics(collector: Collector | None, sampler: Sampler) -> None:
+async def send_metrics(collector: TelemetryExporter | None, sampler: StatusSampler) -> None:
     """Export metrics periodically until cancelled, dropping failed ones. Do nothing without exporter."""
     if collector is None:
         return
@@ -91,7 +91,7 @@ def _headers(wanted: TelemetrySettings) -> dict[str, str]:
     if wanted.token_file is None:
         return {}
     try:
-        return {"authorization": f"Bearer {secret_text_in(wanted.token_file)}"}
+        return {"authorization": f"Bearer {read_secret_text(wanted.token_file)}"}
     except SecretFileError as error:
         raise SettingsError(f"[telemetry]: {error}") from error
 

@@ -1,8 +1,8 @@
 """Generation of the embedded nats-server's configuration files, on which node.nats.process runs it.
 
-server_config      normal operation as a cluster member
-examining_config   the same store in isolation, to inspect its contents
-asking_config      in the cluster without a store, to query the peers while the own server is down
+render_server_config      normal operation as a cluster member
+render_isolated_config   the same store in isolation, to inspect its contents
+render_probe_config      in the cluster without a store, to query the peers while the own server is down
 """
 
 import json
@@ -28,7 +28,7 @@ _SECRET = re.compile(r"[A-Za-z0-9_-]{16,128}")
 
 
 @dataclass(frozen=True, slots=True)
-class ServerSettings:
+class NatsServerSettings:
     """The settings of one embedded nats-server.
 
     name: the SP's, unique in the cluster. directory: for its store, log and configuration. The client and
@@ -61,7 +61,7 @@ class ServerSettings:
         return self.directory / "members.pem"
 
 
-def settings_problems(settings: ServerSettings) -> Iterator[str]:
+def settings_problems(settings: NatsServerSettings) -> Iterator[str]:
     """Yield a sentence for each setting that cannot be written safely into a nats-server configuration."""
     if not (_NAME.fullmatch(settings.name) and _NAME.fullmatch(settings.cluster)):
         yield "names of server and cluster are letters, digits, _ and -, at most 64"
@@ -72,7 +72,7 @@ def settings_problems(settings: ServerSettings) -> Iterator[str]:
             yield f"the route {route!r} is not host:port"
 
 
-def server_config(settings: ServerSettings, password: str) -> str:
+def render_server_config(settings: NatsServerSettings, password: str) -> str:
     """Return the text of nats.conf. It contains secrets: write it with mode 0600."""
     lines = [
         f"server_name: {_quoted(settings.name)}",
@@ -86,7 +86,7 @@ def server_config(settings: ServerSettings, password: str) -> str:
     return _text(lines)
 
 
-def examining_config(settings: ServerSettings, password: str) -> str:
+def render_isolated_config(settings: NatsServerSettings, password: str) -> str:
     """Return the text of examining.conf, which runs the server's store on random ports without peers.
 
     Without a quorum the server can neither lead nor vote, and the node's clients cannot find it.
@@ -102,7 +102,7 @@ def examining_config(settings: ServerSettings, password: str) -> str:
     return _text(lines)
 
 
-def asking_config(settings: ServerSettings, password: str) -> str:
+def render_probe_config(settings: NatsServerSettings, password: str) -> str:
     """Return the text of asking.conf, which joins the cluster under another name without JetStream."""
     lines = [
         f"server_name: {_quoted(f'{settings.name}-asks')}",
@@ -113,7 +113,7 @@ def asking_config(settings: ServerSettings, password: str) -> str:
     return _text(lines)
 
 
-def _common(settings: ServerSettings, stem: str, password: str) -> list[str]:
+def _common(settings: NatsServerSettings, stem: str, password: str) -> list[str]:
     directory = settings.directory.absolute()
     return [
         f"max_payload: {PAYLOAD_BYTES_MAX}",
@@ -126,7 +126,7 @@ def _common(settings: ServerSettings, stem: str, password: str) -> list[str]:
     ]
 
 
-def _denied(settings: ServerSettings) -> str:
+def _denied(settings: NatsServerSettings) -> str:
     """Return the permission that denies deleting the stream, which would stop the ledger for all members.
 
     It binds only local clients: nats-server does not check requests that arrive over a route.
@@ -137,7 +137,7 @@ def _denied(settings: ServerSettings) -> str:
     return f", permissions: {{ publish: {{ deny: [{deletion}] }} }}"
 
 
-def _on_any_ports(settings: ServerSettings) -> list[str]:
+def _on_any_ports(settings: NatsServerSettings) -> list[str]:
     """Ports that the system chooses; NatsProcess.ports reads which."""
     return [
         f'listen: "{_ANY_PORT}"',
@@ -146,13 +146,13 @@ def _on_any_ports(settings: ServerSettings) -> list[str]:
     ]
 
 
-def _jetstream(settings: ServerSettings) -> str:
+def _jetstream(settings: NatsServerSettings) -> str:
     """Where the store is. Its limit is the disk, which the guard watches, not what was free at the start."""
     store = _quoted(str(settings.directory.absolute() / "store"))
     return f"jetstream {{ store_dir: {store}, sync_interval: always, max_file_store: {_STORE_MAX} }}"
 
 
-def _cluster(settings: ServerSettings, listen: str, routes: tuple[str, ...]) -> list[str]:
+def _cluster(settings: NatsServerSettings, listen: str, routes: tuple[str, ...]) -> list[str]:
     secret = settings.cluster_secret
     urls = ", ".join(_quoted(f"nats-route://{USER}:{secret}@{route}") for route in routes)
     return [
@@ -167,7 +167,7 @@ def _cluster(settings: ServerSettings, listen: str, routes: tuple[str, ...]) -> 
     ]
 
 
-def _encryption(settings: ServerSettings) -> list[str]:
+def _encryption(settings: NatsServerSettings) -> list[str]:
     """Mutual TLS, where there is what it needs (node.nats.route_certificates)."""
     if not settings.route_file.exists():
         return []

@@ -26,7 +26,7 @@ class FeedLostError(Exception):
     """The ledger feed went silent or dropped a message: open a new one from the last sequence."""
 
 
-class Feed:
+class BlockFeed:
     """A JetStream consumer that delivers ledger blocks in order, starting after sequence `after`.
 
     path: the stream and consumer name in the API. request: the API request that creates the consumer.

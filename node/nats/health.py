@@ -15,7 +15,7 @@ _CORRUPT = re.compile(r"corrupt|checksum|bad magic|unexpected EOF", re.IGNORECAS
 
 
 @dataclass(frozen=True, slots=True)
-class Copy:
+class StreamCopy:
     """The state of one nats-server's copy of the ledger stream.
 
     messages: their count. first, last: their sequences. deleted: how many are missing between. lost: how many
@@ -31,7 +31,7 @@ class Copy:
     config: Mapping[str, Any] = field(default_factory=dict)
 
 
-def copy_in(jetstream: Mapping[str, Any], stream: str) -> Copy | None:
+def find_stream_copy(jetstream: Mapping[str, Any], stream: str) -> StreamCopy | None:
     """Return a stream's state from /jsz?accounts=true&streams=true&config=true; None if it is absent."""
     for account in jetstream.get("account_details") or ():
         for detail in account.get("stream_detail") or ():
@@ -40,17 +40,17 @@ def copy_in(jetstream: Mapping[str, Any], stream: str) -> Copy | None:
     return None
 
 
-def others_than(stream: str, jetstream: Mapping[str, Any]) -> tuple[str, ...]:
+def list_other_streams(stream: str, jetstream: Mapping[str, Any]) -> tuple[str, ...]:
     """Return the names of all streams except `stream` in a nats-server's /jsz response."""
     accounts = jetstream.get("account_details") or ()
     details = [detail for account in accounts for detail in account.get("stream_detail") or ()]
     return tuple(sorted({str(detail.get("name")) for detail in details} - {stream}))
 
 
-def _copy(detail: Mapping[str, Any]) -> Copy:
+def _copy(detail: Mapping[str, Any]) -> StreamCopy:
     state = detail.get("state") or {}
     lost = state.get("lost") or {}
-    return Copy(
+    return StreamCopy(
         messages=int(state.get("messages") or 0),
         first=int(state.get("first_seq") or 0),
         last=int(state.get("last_seq") or 0),
@@ -61,7 +61,7 @@ def _copy(detail: Mapping[str, Any]) -> Copy:
     )
 
 
-def damage(copy: Copy, first: int = FIRST_SEQUENCE) -> str | None:
+def find_copy_damage(copy: StreamCopy, first: int = FIRST_SEQUENCE) -> str | None:
     """Describe the blocks that a stream copy lacks between `first` and its end; None if it lacks none.
 
     A copy that merely ends early is not damaged: the server gets the rest from its peers.
@@ -76,18 +76,18 @@ def damage(copy: Copy, first: int = FIRST_SEQUENCE) -> str | None:
     return None
 
 
-def is_off(jetstream: Mapping[str, Any]) -> bool:
+def is_jetstream_off(jetstream: Mapping[str, Any]) -> bool:
     """Return whether JetStream is disabled or has disabled itself, as it does on a full disk."""
     return bool(jetstream.get("disabled"))
 
 
-def illness(health: Mapping[str, Any]) -> str | None:
+def find_health_error(health: Mapping[str, Any]) -> str | None:
     """Return the error in a nats-server's /healthz response; None if it is healthy."""
     if health.get("status") == "ok":
         return None
     return str(health.get("error") or health.get("status") or "the health check says nothing")
 
 
-def names_corruption(text: str) -> bool:
+def mentions_corruption(text: str) -> bool:
     """Return whether a nats-server's log line or health text reports corrupt files."""
     return _CORRUPT.search(text) is not None

@@ -2,7 +2,7 @@
 
 Entering JetStreamLedger connects, creates the stream if it is missing, and rejects settings that could lose
 blocks (node.nats.stream_settings). Blocks are read in unbroken order by a push consumer that is recreated on
-any doubt, from the node's own server if that has a copy (node.nats.near_feed).
+any doubt, from the node's own server if that has a copy (node.nats.local_feed).
 """
 
 import asyncio
@@ -24,20 +24,26 @@ from tenacity import (
     wait_exponential,
 )
 
-from node.ledger.ledger import Answerer, Finding, LedgerGapError, LedgerRefusedError, LedgerUnavailableError
-from node.nats.feed import Feed, FeedLostError
-from node.nats.near_feed import Api, is_of_leader, near_feed
+from node.ledger.ledger import (
+    LedgerFinding,
+    LedgerGapError,
+    LedgerUnavailableError,
+    LedgerUnsafeError,
+    PeerHandler,
+)
+from node.nats.feed import BlockFeed, FeedLostError
+from node.nats.local_feed import JetStreamApi, is_from_leader, open_local_feed
 from node.nats.stream_settings import (
     REBUILD,
-    absence_findings,
-    monitoring_findings,
+    check_missing_stream,
+    check_monitoring,
+    check_server_version,
+    check_stream_config,
     stream_config,
-    stream_findings,
-    version_findings,
 )
 
 APPEND_SECONDS = 3.0
-SAY_AGAIN_SECONDS = (0.5, 1.0)  # a leader that steps down drops blocks that are not yet ordered
+RESEND_SECONDS = (0.5, 1.0)  # a leader that steps down drops blocks that are not yet ordered
 REQUEST_SECONDS = 1.0
 REWIND_SECONDS = 15.0  # how long a new leader may take to know of its last block
 RECONNECT_SECONDS = 0.2
@@ -53,7 +59,7 @@ Headers: TypeAlias = dict[str, Any] | None
 log = structlog.get_logger(__name__)
 
 
-class ApiError(LedgerUnavailableError):
+class JetStreamApiError(LedgerUnavailableError):
     """The JetStream API returned an error. code: its err_code."""
 
     def __init__(self, error: dict[str, Any]) -> None:
@@ -61,7 +67,7 @@ class ApiError(LedgerUnavailableError):
         self.code = int(error.get("err_code", 0))
 
 
-class SilentError(LedgerUnavailableError):
+class NatsTimeoutError(LedgerUnavailableError):
     """A NATS request timed out. It may or may not have been carried out."""
 
 
@@ -93,11 +99,11 @@ class JetStreamLedger:
         self._client = Client()
         self._trouble = "no answer yet"
         self.is_gone = False
-        self._feeds: set[Feed] = set()
-        self._fence = Fence(settings.stream, f"ledger.{settings.sp}", self._api)
+        self._feeds: set[BlockFeed] = set()
+        self._fence = PublishFence(settings.stream, f"ledger.{settings.sp}", self._api)
 
     async def __aenter__(self) -> Self:
-        """Connect and attach: LedgerUnavailableError after the wait, LedgerRefusedError for bad settings."""
+        """Connect and attach: LedgerUnavailableError after the wait, LedgerUnsafeError for bad settings."""
         try:
             await self._connect()
             await self._attach()
@@ -113,11 +119,11 @@ class JetStreamLedger:
 
     async def append(self, block: bytes, message_id: str, read: int | None = None) -> int:
         """Append a block and return its sequence. Resends on timeout; JetStream drops duplicates."""
-        headers = {"Nats-Msg-Id": message_id, **await self._fence.condition(read)}
-        for seconds in SAY_AGAIN_SECONDS:
-            with suppress(SilentError):
-                return self._fence.passed(await self._publish(block, headers, seconds))
-        return self._fence.passed(await self._publish(block, headers, APPEND_SECONDS))
+        headers = {"Nats-Msg-Id": message_id, **await self._fence.condition_headers(read)}
+        for seconds in RESEND_SECONDS:
+            with suppress(NatsTimeoutError):
+                return self._fence.lift(await self._publish(block, headers, seconds))
+        return self._fence.lift(await self._publish(block, headers, APPEND_SECONDS))
 
     async def append_after(self, sequence: int, block: bytes) -> None:
         """Append a block only if `sequence` is the last, to refill a stream.
@@ -133,7 +139,7 @@ class JetStreamLedger:
             feed = None
             try:
                 await self._check_not_rewound(after)
-                feed = await near_feed(self._client, self._settings.stream, after, self._api)
+                feed = await open_local_feed(self._client, self._settings.stream, after, self._api)
                 self._feeds.add(feed)
                 while True:
                     after, block = await feed.next()
@@ -155,9 +161,9 @@ class JetStreamLedger:
 
     async def ask(self, sp: str, question: bytes) -> bytes:
         """Send an off-ledger request to a member and return its response. Raises LedgerUnavailableError."""
-        return await self._asked(f"peer.{sp}", question, REQUEST_SECONDS, None)
+        return await self._request_bytes(f"peer.{sp}", question, REQUEST_SECONDS, None)
 
-    async def answer(self, sp: str, answerer: Answerer) -> None:
+    async def answer(self, sp: str, answerer: PeerHandler) -> None:
         """Respond to other members' off-ledger requests to this node, `sp`, until cancelled."""
         subscription = await self._client.subscribe(f"peer.{sp}")
         try:
@@ -167,14 +173,14 @@ class JetStreamLedger:
             with suppress(OSError, nats.errors.Error):
                 await subscription.unsubscribe()
 
-    async def check(self) -> tuple[Finding, ...]:
+    async def check(self) -> tuple[LedgerFinding, ...]:
         """Return the problems in the server's version and settings and in the stream's settings."""
         info = await self._stream_info()
         version = self._client.connected_server_version
         return (
-            *version_findings(f"{version.major}.{version.minor}.{version.patch}"),
-            *stream_findings(info["config"], self._settings.stream, self._settings.replicas),
-            *await monitoring_findings(self._settings.monitoring, self._settings.stream),
+            *check_server_version(f"{version.major}.{version.minor}.{version.patch}"),
+            *check_stream_config(info["config"], self._settings.stream, self._settings.replicas),
+            *await check_monitoring(self._settings.monitoring, self._settings.stream),
         )
 
     async def _connect(self) -> None:
@@ -195,7 +201,7 @@ class JetStreamLedger:
             servers = ", ".join(self._settings.servers)
             raise LedgerUnavailableError(f"no connection to {servers}: {self._trouble}") from error
         except (nats.errors.Error, OSError) as error:
-            raise LedgerUnavailableError(f"no connection: {described(error)}") from error
+            raise LedgerUnavailableError(f"no connection: {describe_nats_error(error)}") from error
 
     async def _disconnect(self) -> None:
         """Close the connection, whatever state it is in."""
@@ -219,9 +225,9 @@ class JetStreamLedger:
         except LedgerUnavailableError as error:
             text = f"no majority of servers after {self._settings.wait_seconds:.0f} seconds ({error}). Start"
             raise LedgerUnavailableError(f"{text} the other members' nodes. {REBUILD}") from error
-        findings: tuple[Finding, ...] = await attempts(self.check)
+        findings: tuple[LedgerFinding, ...] = await attempts(self.check)
         if any(finding.refuse for finding in findings):
-            raise LedgerRefusedError(findings)
+            raise LedgerUnsafeError(findings)
         for finding in findings:
             log.warning("the ledger could not be checked in full", finding=str(finding))
 
@@ -230,21 +236,23 @@ class JetStreamLedger:
         name = self._settings.stream
         try:
             await self._stream_info()
-        except ApiError as error:
+        except JetStreamApiError as error:
             if error.code != _STREAM_NOT_FOUND:
                 raise
             present = (await self._api("STREAM.NAMES", {"subject": "ledger.*"})).get("streams") or ()
-            if findings := absence_findings(name, present, may_make=self._settings.create):
-                raise LedgerRefusedError(findings) from error
+            if findings := check_missing_stream(name, present, may_make=self._settings.create):
+                raise LedgerUnsafeError(findings) from error
             await self._create_stream()
 
     async def _create_stream(self) -> None:
         name = self._settings.stream
         try:
             await self._api(f"STREAM.CREATE.{name}", stream_config(name, self._settings.replicas))
-        except ApiError as error:
+        except JetStreamApiError as error:
             if error.code in _NEVER_BY_WAITING:
-                raise LedgerRefusedError([Finding(f"the stream {name} cannot be made: {error}")]) from error
+                raise LedgerUnsafeError(
+                    [LedgerFinding(f"the stream {name} cannot be made: {error}")]
+                ) from error
             if (
                 error.code != _STREAM_NAME_IN_USE
             ):  # made by another node meanwhile; its settings are checked next
@@ -266,11 +274,11 @@ class JetStreamLedger:
     async def _stream_info(self) -> dict[str, Any]:
         try:
             info = await self._api(f"STREAM.INFO.{self._settings.stream}", {})
-        except ApiError as error:
+        except JetStreamApiError as error:
             self.is_gone = error.code == _STREAM_NOT_FOUND
             raise
         self.is_gone = False
-        if not is_of_leader(info):
+        if not is_from_leader(info):
             raise LedgerUnavailableError(f"the stream {self._settings.stream} has no leader that answers")
         return info
 
@@ -278,22 +286,29 @@ class JetStreamLedger:
         return await self._request(f"$JS.API.{subject}", json.dumps(body).encode(), REQUEST_SECONDS, None)
 
     async def _request(self, subject: str, body: bytes, seconds: float, headers: Headers) -> dict[str, Any]:
-        """Return JetStream's response. Raises LedgerUnavailableError, or ApiError for an error response."""
+        """Return JetStream's response.
+
+        Raises LedgerUnavailableError, or JetStreamApiError for an error response.
+        """
         try:
-            answer: dict[str, Any] = json.loads(await self._asked(subject, body, seconds, headers))
+            answer: dict[str, Any] = json.loads(await self._request_bytes(subject, body, seconds, headers))
         except ValueError as error:
-            raise LedgerUnavailableError(f"the ledger does not answer: {described(error)}") from error
+            raise LedgerUnavailableError(
+                f"the ledger does not answer: {describe_nats_error(error)}"
+            ) from error
         if "error" in answer:
-            raise ApiError(answer["error"])
+            raise JetStreamApiError(answer["error"])
         return answer
 
-    async def _asked(self, subject: str, body: bytes, seconds: float, headers: Headers) -> bytes:
+    async def _request_bytes(self, subject: str, body: bytes, seconds: float, headers: Headers) -> bytes:
         try:
             message = await self._client.request(subject, body, timeout=seconds, headers=headers)
         except nats.errors.TimeoutError as error:
-            raise SilentError(f"the ledger has not answered within {seconds:g} seconds") from error
+            raise NatsTimeoutError(f"the ledger has not answered within {seconds:g} seconds") from error
         except (nats.errors.Error, OSError) as error:
-            raise LedgerUnavailableError(f"the ledger does not answer: {described(error)}") from error
+            raise LedgerUnavailableError(
+                f"the ledger does not answer: {describe_nats_error(error)}"
+            ) from error
         if (task := asyncio.current_task()) is not None and task.cancelling():
             raise asyncio.CancelledError  # Python 3.11 loses one that meets the answer
         return message.data
@@ -305,8 +320,8 @@ class JetStreamLedger:
 
     async def _note_trouble(self, error: Exception) -> None:
         """Remember the client's latest connection error, to report if connecting fails."""
-        if self._trouble != described(error):
-            self._trouble = described(error)
+        if self._trouble != describe_nats_error(error):
+            self._trouble = describe_nats_error(error)
             log.info("trouble with the connection to the ledger", reason=self._trouble)
 
 
@@ -315,12 +330,12 @@ def _log_waiting(state: RetryCallState) -> None:
     log.info("waiting for the ledger", seconds=round(state.seconds_since_start or 0, 1), reason=str(reason))
 
 
-def described(error: BaseException) -> str:
+def describe_nats_error(error: BaseException) -> str:
     """Format an exception's type and text for logs and messages."""
     return f"{type(error).__name__} {error}".strip()
 
 
-class Fence:
+class PublishFence:
     """A check that keeps a node from publishing until it has read all of its own earlier blocks.
 
     The ledger's length comes from one server, which may report it as empty after losing its data. So the
@@ -328,13 +343,13 @@ class Fence:
     block. After that the fence is lifted. api: calls the JetStream API.
     """
 
-    def __init__(self, stream: str, subject: str, api: Api) -> None:
+    def __init__(self, stream: str, subject: str, api: JetStreamApi) -> None:
         self._ask = f"STREAM.MSG.GET.{stream}"
         self._subject = subject
         self._api = api
         self._stands = True
 
-    async def condition(self, read: int | None) -> dict[str, str]:
+    async def condition_headers(self, read: int | None) -> dict[str, str]:
         """Return headers that let an append succeed only if this node has no block after sequence `read`.
 
         Empty once the fence is lifted, or if `read` is None. Raises LedgerUnavailableError if such a block is
@@ -348,7 +363,7 @@ class Fence:
             raise LedgerUnavailableError(text)
         return {"Nats-Expected-Last-Subject-Sequence": str(last)}
 
-    def passed(self, sequence: int) -> int:
+    def lift(self, sequence: int) -> int:
         """Lift the fence after a successful append, and return `sequence` unchanged.
 
         From then on, a second publisher under this node's name is detected by its block numbers.
@@ -360,7 +375,7 @@ class Fence:
         """The sequence of the last block that this node has published; 0 where there is none."""
         try:
             found = await self._api(self._ask, {"last_by_subj": self._subject})
-        except ApiError as error:
+        except JetStreamApiError as error:
             if error.code != _MESSAGE_NOT_FOUND:
                 raise
             return 0

@@ -18,7 +18,7 @@ MONITORING_BYTES_MAX = 16 * 1024 * 1024
 _DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
-async def monitored(url: str, path: str) -> dict[str, Any]:
+async def fetch_monitoring(url: str, path: str) -> dict[str, Any]:
     """Fetch the JSON object at `path`, even with an error status. Raises OSError or ValueError."""
     return await asyncio.to_thread(_fetched, f"{url}{path}")
 

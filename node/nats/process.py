@@ -1,6 +1,6 @@
 """One unsupervised nats-server process on one configuration file. node.nats.server supervises one.
 
-ServerError
+NatsServerError
 ├── ServerSettingsError  a setting is invalid; the message names it
 ├── ServerMissingError   the binary is missing or too old
 └── ServerStartError     it exited or did not respond; the message has its last log line
@@ -18,9 +18,9 @@ from pathlib import Path
 from typing import Any
 
 from adapters.errors import YakujoError
-from adapters.orphaned_process import end_orphan
+from adapters.orphaned_process import stop_orphan
 from node.base.exit_codes import TRY_AGAIN
-from node.nats.config import VERSION_MIN, ServerSettings
+from node.nats.config import VERSION_MIN, NatsServerSettings
 
 STOP_SECONDS = 20.0
 HAND_OVER_SECONDS = 3.0  # a second that the server takes for it, and time to close its store
@@ -30,19 +30,19 @@ LOG_TAIL_BYTES = 16_384
 Ready = Callable[[], Coroutine[Any, Any, None]]
 
 
-class ServerError(YakujoError):
+class NatsServerError(YakujoError):
     """Base class of failures of the embedded nats-server."""
 
 
-class ServerSettingsError(ServerError):
+class ServerSettingsError(NatsServerError):
     """A setting of the embedded nats-server is invalid."""
 
 
-class ServerMissingError(ServerError):
+class ServerMissingError(NatsServerError):
     """The nats-server binary is missing or too old."""
 
 
-class ServerStartError(ServerError):
+class ServerStartError(NatsServerError):
     """The nats-server was started but is not ready."""
 
     exit_code = TRY_AGAIN
@@ -67,7 +67,7 @@ class NatsProcess:
 
         An orphan on the same configuration is stopped first: two servers would destroy one store.
         """
-        await self.end_orphan()
+        await self.stop_orphan()
         await self._run()
         ended = asyncio.create_task(self.wait())
         waiting = asyncio.create_task(ready())
@@ -82,9 +82,9 @@ class NatsProcess:
             ended.cancel()
             waiting.cancel()
 
-    async def end_orphan(self) -> None:
+    async def stop_orphan(self) -> None:
         """Stop a server on this configuration that outlived the daemon that started it."""
-        await end_orphan(self._config.with_suffix(".pid"), str(self._config), STOP_SECONDS)
+        await stop_orphan(self._config.with_suffix(".pid"), str(self._config), STOP_SECONDS)
 
     async def _run(self) -> None:
         for old in self._config.parent.glob("*.ports"):  # of one that was killed
@@ -105,7 +105,7 @@ class NatsProcess:
         assert self._process is not None, "only what was started can end"
         return await self._process.wait()
 
-    def read_again(self) -> None:
+    def reload(self) -> None:
         """Make the server reload its configuration without dropping connections (SIGHUP)."""
         if self._process is not None and self.pid is not None:
             self._process.send_signal(signal.SIGHUP)
@@ -135,7 +135,7 @@ class NatsProcess:
             process.kill()
             await process.wait()
 
-    async def answers_as(self, name: str, port: int) -> None:
+    async def wait_for_greeting(self, name: str, port: int) -> None:
         """Wait until `port` greets with the server name `name`, and not as another server on that port."""
         while True:
             with suppress(OSError, ValueError):
@@ -166,14 +166,14 @@ class NatsProcess:
         return (grave or lines or ["it wrote no log"])[-1]
 
 
-async def usable_binary(settings: ServerSettings) -> Path:
+async def find_nats_binary(settings: NatsServerSettings) -> Path:
     """Return the path of the nats-server to run. Raises ServerMissingError if it is missing or too old."""
     binary = _binary(settings)
     await _check_version(binary)
     return binary
 
 
-def _binary(settings: ServerSettings) -> Path:
+def _binary(settings: NatsServerSettings) -> Path:
     """The nats-server to run: as set, else the one installed beside this Python, else on the PATH."""
     if settings.binary is not None:
         return settings.binary

@@ -28,20 +28,20 @@ from cryptography.hazmat.primitives.serialization import (
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from node.base.private_file import write_private
-from node.nats.config import ServerSettings
+from node.nats.config import NatsServerSettings
 
 LIFE_DAYS = 90
 CLOCKS_DIFFER = datetime.timedelta(days=1)
 _BETWEEN_MAX = 1  # certificates between a key that others trust and the server's
 
 
-class RouteFiles:
+class RouteCertificates:
     """A nats-server's TLS files for cluster routes. own: its member's signing keys, newest last.
 
     Each key certifies the next, because others may know either one during a key rotation.
     """
 
-    def __init__(self, server: ServerSettings, own: Sequence[Ed25519PrivateKey]) -> None:
+    def __init__(self, server: NatsServerSettings, own: Sequence[Ed25519PrivateKey]) -> None:
         self._server = server
         self._own = own
 
@@ -52,7 +52,7 @@ class RouteFiles:
         """
         now = datetime.datetime.now(datetime.UTC)
         trusted = [*members, *([self._joining_key.public_key()] if joining else [])]
-        anchors = [_vouched(key, self._own[-1], now) for key in trusted]
+        anchors = [_ca_certificate(key, self._own[-1], now) for key in trusted]
         self._server.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         write_private(self._server.members_file, b"".join(map(_pem, anchors)))
         write_private(self._server.route_file, self._own_certificate(now))
@@ -67,7 +67,7 @@ class RouteFiles:
 
         Also true if it starts in the future, because it was issued while the clock was ahead.
         """
-        ends, life = certificate_ends(self._server.route_file), datetime.timedelta(days=LIFE_DAYS)
+        ends, life = read_certificate_expiry(self._server.route_file), datetime.timedelta(days=LIFE_DAYS)
         if ends is None:
             return True
         left = ends - datetime.datetime.now(datetime.UTC)
@@ -75,7 +75,7 @@ class RouteFiles:
 
     def _own_certificate(self, now: datetime.datetime) -> bytes:
         key, newest = Ed25519PrivateKey.generate(), self._own[-1]
-        names = x509.SubjectAlternativeName(list(map(_name_of, hosts_of(self._server))))
+        names = x509.SubjectAlternativeName(list(map(_name_of, list_cluster_hosts(self._server))))
         uses = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH])
         certificate = (
             _begun(key.public_key(), newest, now)
@@ -84,7 +84,7 @@ class RouteFiles:
             .sign(newest, None)
         )
         vouching = (*self._own[:-1], self._joining_key)
-        ways = [_vouched(newest.public_key(), older, now) for older in vouching]
+        ways = [_ca_certificate(newest.public_key(), older, now) for older in vouching]
         private = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
         return b"".join((private, *map(_pem, (certificate, *ways))))
 
@@ -96,7 +96,7 @@ class RouteFiles:
         return Ed25519PrivateKey.from_private_bytes(seed)
 
 
-def certificate_ends(route_file: Path) -> datetime.datetime | None:
+def read_certificate_expiry(route_file: Path) -> datetime.datetime | None:
     """Return when the certificate in `route_file` expires; None if unreadable or not matching its key."""
     try:
         raw = route_file.read_bytes()
@@ -107,7 +107,7 @@ def certificate_ends(route_file: Path) -> datetime.datetime | None:
     return certificate.not_valid_after_utc if key.public_key() == certificate.public_key() else None
 
 
-def route_file_fault(server: ServerSettings) -> str | None:
+def route_file_fault(server: NatsServerSettings) -> str | None:
     """Return a problem with the server's TLS key file and its remedy; None if it is fine or absent."""
     path = server.route_file
     if not path.exists():
@@ -115,7 +115,7 @@ def route_file_fault(server: ServerSettings) -> str | None:
     if path.stat().st_mode & 0o077:
         return f"{path} is open to others: `chmod 600 {path}`, and let the members vote for a new signing key"
     again = "start the node again, which makes a new one"
-    ends = certificate_ends(path)
+    ends = read_certificate_expiry(path)
     if ends is None:
         return f"{path} holds no certificate with its key: {again}"
     if ends < datetime.datetime.now(datetime.UTC):
@@ -123,7 +123,7 @@ def route_file_fault(server: ServerSettings) -> str | None:
     return None
 
 
-def hosts_of(server: ServerSettings) -> list[str]:
+def list_cluster_hosts(server: NatsServerSettings) -> list[str]:
     """Return all cluster hosts for the server's certificate, since it cannot tell which is its own."""
     return sorted({server.cluster_host, *(route.rpartition(":")[0].strip("[]") for route in server.routes)})
 
@@ -135,7 +135,7 @@ def _name_of(host: str) -> x509.GeneralName:
         return x509.DNSName(host)
 
 
-def _vouched(key: Ed25519PublicKey, by: Ed25519PrivateKey, now: datetime.datetime) -> x509.Certificate:
+def _ca_certificate(key: Ed25519PublicKey, by: Ed25519PrivateKey, now: datetime.datetime) -> x509.Certificate:
     """Return a certificate that lets the owner of `key` certify servers."""
     may_certify = x509.BasicConstraints(ca=True, path_length=_BETWEEN_MAX)
     return _begun(key, by, now).add_extension(may_certify, critical=True).sign(by, None)

@@ -14,25 +14,25 @@ from typing import Self
 import structlog
 from tenacity import AsyncRetrying, retry_if_exception_type, stop_after_attempt, wait_fixed
 
-from node.base.private_file import secret_in, write_private
+from node.base.private_file import load_or_create_secret, write_private
 from node.ledger.ledger import LedgerError
-from node.nats.config import USER, ServerSettings, server_config, settings_problems
+from node.nats.config import USER, NatsServerSettings, render_server_config, settings_problems
 from node.nats.process import (
     NatsProcess,
-    ServerError,
+    NatsServerError,
     ServerMissingError,
     ServerSettingsError,
     ServerStartError,
-    usable_binary,
+    find_nats_binary,
 )
 
 __all__ = [
     "EmbeddedServer",
-    "ServerError",
+    "NatsServerError",
     "ServerMissingError",
     "ServerSettingsError",
     "ServerStartError",
-    "usable_binary",
+    "find_nats_binary",
 ]
 
 READY_SECONDS = 120.0  # a large store takes a while to be read
@@ -51,11 +51,12 @@ class EmbeddedServer:
     """A nats-server that is restarted whenever it exits; use with `async with`.
 
     settings: validated on entry. before_start: awaited before each start, which is abandoned on LedgerError,
-    ServerError or OSError. restarts: their count. trouble: why the last start failed; None after a success.
+    NatsServerError or OSError. restarts: their count. trouble: why the last start failed; None after a
+    success.
     """
 
     def __init__(
-        self, settings: ServerSettings, before_start: Callable[[], Awaitable[None]] = _nothing
+        self, settings: NatsServerSettings, before_start: Callable[[], Awaitable[None]] = _nothing
     ) -> None:
         self.settings = settings
         self._before_start = before_start
@@ -72,15 +73,15 @@ class EmbeddedServer:
         self.trouble: str | None = None
 
     async def __aenter__(self) -> Self:
-        """Start the server and wait until it answers; ServerError or what `before_start` raises if not."""
+        """Start the server and wait until it answers; NatsServerError or what `before_start` raises if not."""
         settings = self.settings
         for problem in settings_problems(settings):
             raise ServerSettingsError(problem)
         settings.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         settings.directory.chmod(0o700)
-        self.password = secret_in(settings.directory / "client.password")
-        self._process = NatsProcess(await usable_binary(settings), self._write_config())
-        await self._process.end_orphan()
+        self.password = load_or_create_secret(settings.directory / "client.password")
+        self._process = NatsProcess(await find_nats_binary(settings), self._write_config())
+        await self._process.stop_orphan()
         try:
             await self._start_at_last(self._process)
         except BaseException:
@@ -92,7 +93,7 @@ class EmbeddedServer:
 
     def _write_config(self) -> Path:
         config = self.settings.directory / "nats.conf"
-        write_private(config, server_config(self.settings, self.password).encode())
+        write_private(config, render_server_config(self.settings, self.password).encode())
         return config
 
     async def _start_at_last(self, process: NatsProcess) -> None:
@@ -130,12 +131,12 @@ class EmbeddedServer:
         """Whether the server is running and has responded since its last start."""
         return self._ready and self.pid is not None
 
-    def read_again(self) -> bool:
+    def reload(self) -> bool:
         """Reload the server's certificates without dropping connections; False if it is not running."""
         self._write_config()
         if self._process is None or not self.ready:
             return False
-        self._process.read_again()
+        self._process.reload()
         return True
 
     async def fence(self) -> None:
@@ -163,7 +164,7 @@ class EmbeddedServer:
             self.restarts += 1
             try:
                 await self._start(process)
-            except (LedgerError, ServerError, OSError) as error:
+            except (LedgerError, NatsServerError, OSError) as error:
                 self.trouble = str(error)
                 log.error("nats-server does not start", reason=self.trouble)  # noqa: TRY400 - the text says all
                 await process.stop()
@@ -177,7 +178,7 @@ class EmbeddedServer:
 
     async def _greets(self) -> None:
         assert self._process is not None, "it is made before it is started"
-        await self._process.answers_as(self.settings.name, self.settings.client_port)
+        await self._process.wait_for_greeting(self.settings.name, self.settings.client_port)
 
 
 async def _lifetime(process: NatsProcess) -> float:

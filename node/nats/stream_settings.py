@@ -8,10 +8,10 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from node.ledger.ledger import Finding
+from node.ledger.ledger import LedgerFinding
 from node.nats.config import PAYLOAD_BYTES_MAX, VERSION_MIN
-from node.nats.health import copy_in, damage
-from node.nats.monitoring import monitored
+from node.nats.health import find_copy_damage, find_stream_copy
+from node.nats.monitoring import fetch_monitoring
 
 # Long enough for a retry after a change of leader. Copies that come later cost space and nothing else.
 DUPLICATE_WINDOW_SECONDS = 120
@@ -55,18 +55,18 @@ def stream_config(name: str, replicas: int) -> dict[str, Any]:
     }
 
 
-def absence_findings(name: str, present: Iterable[str], *, may_make: bool) -> tuple[Finding, ...]:
+def check_missing_stream(name: str, present: Iterable[str], *, may_make: bool) -> tuple[LedgerFinding, ...]:
     """Return the reasons why a missing stream must not be created. present: streams on its subjects.
 
     may_make: this node has not archived any of its blocks yet.
     """
     for other in sorted({*present} - {name}):
         text = f"the servers have the stream {other}, but this node looks for {name}: one of them is not in"
-        return (Finding(f"{text} the generation that the members have signed; see `yakujo rebuild`"),)
-    return () if may_make else (Finding(lost(name)),)
+        return (LedgerFinding(f"{text} the generation that the members have signed; see `yakujo rebuild`"),)
+    return () if may_make else (LedgerFinding(describe_lost_stream(name)),)
 
 
-def lost(name: str) -> str:
+def describe_lost_stream(name: str) -> str:
     """Return the error text for a ledger stream that existed and has been deleted or lost."""
     text = (
         f"there is no stream {name}, but this node has archived blocks of it: the stream was deleted or lost."
@@ -74,22 +74,26 @@ def lost(name: str) -> str:
     return f"{text} {REBUILD}"
 
 
-def stream_findings(config: Mapping[str, Any], name: str, replicas: int) -> tuple[Finding, ...]:
+def check_stream_config(config: Mapping[str, Any], name: str, replicas: int) -> tuple[LedgerFinding, ...]:
     """Return a finding for each setting in a stream's `config` that is unsafe for the ledger."""
     findings = [
-        Finding(f"stream {name}: {key} is {config.get(key, 'not set')}, must be {wanted}; {_MEND}")
+        LedgerFinding(f"stream {name}: {key} is {config.get(key, 'not set')}, must be {wanted}; {_MEND}")
         for key, wanted in stream_config(name, replicas).items()
         if config.get(key, type(wanted)()) != wanted
     ]
     findings += [
-        Finding(f"stream {name}: {key} must not be set; {_MEND}") for key in _MUST_BE_UNSET if config.get(key)
+        LedgerFinding(f"stream {name}: {key} must not be set; {_MEND}")
+        for key in _MUST_BE_UNSET
+        if config.get(key)
     ]
     if config.get("persist_mode", "default") not in {"", "default"}:
-        findings.append(Finding(f"stream {name}: persist_mode must be default, because async loses blocks"))
+        findings.append(
+            LedgerFinding(f"stream {name}: persist_mode must be default, because async loses blocks")
+        )
     return tuple(findings)
 
 
-def cut(name: str, config: Mapping[str, Any]) -> str | None:
+def describe_stream_limits(name: str, config: Mapping[str, Any]) -> str | None:
     """Return the error text for a stream whose limits have removed blocks; None if it has no limits.
 
     All servers remove the same blocks, so none can restore them to another.
@@ -101,10 +105,10 @@ def cut(name: str, config: Mapping[str, Any]) -> str | None:
     return f"{text}. The nodes' archives have them. Make a new stream from there: see `yakujo rebuild`"
 
 
-def strange_streams(names: Iterable[str]) -> tuple[Finding, ...]:
+def report_foreign_streams(names: Iterable[str]) -> tuple[LedgerFinding, ...]:
     """Return a finding for each non-ledger stream on this node's server, which any member can create."""
     return tuple(
-        Finding(
+        LedgerFinding(
             f"the server also keeps the stream {name}, which is not the ledger's and takes room on the disk: "
             f"ask the other members who made it, and delete it with `nats stream rm {name}`"
         )
@@ -112,47 +116,53 @@ def strange_streams(names: Iterable[str]) -> tuple[Finding, ...]:
     )
 
 
-def version_findings(version: str) -> tuple[Finding, ...]:
+def check_server_version(version: str) -> tuple[LedgerFinding, ...]:
     """Return a finding if a nats-server version, such as 2.15.1 or v2.16.0-RC.1, is too old."""
     numbers = re.match(r"v?(\d+)\.(\d+)\.(\d+)", version)
     if numbers is not None and tuple(map(int, numbers.groups())) >= VERSION_MIN:
         return ()
     floor = ".".join(map(str, VERSION_MIN))
-    return (Finding(f"nats-server is version {version}: install {floor} or newer, older ones lose data"),)
+    return (
+        LedgerFinding(f"nats-server is version {version}: install {floor} or newer, older ones lose data"),
+    )
 
 
-async def monitoring_findings(url: str | None, stream: str) -> tuple[Finding, ...]:
+async def check_monitoring(url: str | None, stream: str) -> tuple[LedgerFinding, ...]:
     """Fetch a nats-server's monitoring data from `url`, and return the problems that it shows."""
     if url is None:
         text = (
             "no monitoring URL is set, so this node cannot check that the server syncs each write and has "
             "all blocks"
         )
-        return (Finding(text, refuse=False),)
+        return (LedgerFinding(text, refuse=False),)
     try:
-        server = await monitored(url, "/varz")
-        jetstream = await monitored(url, "/jsz?accounts=true&streams=true&config=true")
+        server = await fetch_monitoring(url, "/varz")
+        jetstream = await fetch_monitoring(url, "/jsz?accounts=true&streams=true&config=true")
     except (OSError, ValueError) as error:
-        return (Finding(f"the server's monitoring at {url} does not answer ({error}): correct the URL"),)
-    return (*server_findings(server), *hole_findings(jetstream, stream))
+        return (
+            LedgerFinding(f"the server's monitoring at {url} does not answer ({error}): correct the URL"),
+        )
+    return (*check_server_settings(server), *check_stream_holes(jetstream, stream))
 
 
-def server_findings(server: Mapping[str, Any]) -> tuple[Finding, ...]:
+def check_server_settings(server: Mapping[str, Any]) -> tuple[LedgerFinding, ...]:
     """Return a finding if a server's /varz response shows JetStream disabled or not syncing each write."""
     jetstream = (server.get("jetstream") or {}).get("config")
     if not jetstream:
-        return (Finding("JetStream is not enabled on the server: enable it in its configuration"),)
+        return (LedgerFinding("JetStream is not enabled on the server: enable it in its configuration"),)
     if not jetstream.get("sync_always"):
         text = "the server does not sync each write to disk: set `sync_interval: always` under `jetstream`"
-        return (Finding(f"{text}, and restart it"),)
+        return (LedgerFinding(f"{text}, and restart it"),)
     return ()
 
 
-def hole_findings(jetstream: Mapping[str, Any], stream: str) -> tuple[Finding, ...]:
+def check_stream_holes(jetstream: Mapping[str, Any], stream: str) -> tuple[LedgerFinding, ...]:
     """Return a finding if a server's /jsz response shows blocks missing from its copy of the stream."""
-    copy = copy_in(jetstream, stream)
-    found = damage(copy) if copy else None
+    copy = find_stream_copy(jetstream, stream)
+    found = find_copy_damage(copy) if copy else None
     if found is None:
         return ()
     text = f"the server's copy of {stream} has holes ({found})"
-    return (Finding(f"{text}. Stop the server, and let it resynchronise from the other members' servers"),)
+    return (
+        LedgerFinding(f"{text}. Stop the server, and let it resynchronise from the other members' servers"),
+    )

@@ -1,7 +1,7 @@
 """Governance acts: unencrypted ledger entries that change the network's membership and master data.
 
 SPs cast votes (node.network.act_votes) and announce their installed contracts; institutions sign statements
-(node.network.act_statements). node.register.register applies them.
+(node.network.act_statements). node.register.state applies them.
 """
 
 from typing import Annotated
@@ -10,25 +10,25 @@ from pydantic import Field, TypeAdapter, ValidationError
 
 from canonical.encoding import canonical_bytes, from_canonical_bytes
 from node.network.act_statements import (
-    Agreement,
     AgreeRules,
-    Correct,
+    CorrectEntry,
+    DeclareCodes,
+    DeclareFunds,
     Delegate,
-    Joint,
-    Relate,
+    DestroyDay,
+    DocumentAgreement,
+    InstitutionStatement,
+    JointStatement,
     ReplaceIdentity,
     Revoke,
-    Shred,
-    StateCodes,
-    StateFunds,
-    Statement,
-    TakeBack,
+    StartRelationship,
+    WithdrawStatement,
 )
 from node.network.act_votes import (
     ActivateContract,
     AdmitInstitution,
     AdmitMember,
-    Installed,
+    InstalledContracts,
     ListSecurities,
     RemoveMember,
     ReplaceMemberKey,
@@ -38,28 +38,31 @@ from node.network.act_votes import (
     SetQuorum,
     StopContract,
     Vote,
-    Withdraw,
+    WithdrawVote,
     act_digest,
 )
 
 __all__ = [
     "ACT_BYTES_MAX",
-    "Act",
     "ActInvalidError",
     "ActivateContract",
     "AdmitInstitution",
     "AdmitMember",
     "AgreeRules",
-    "Agreement",
-    "Correct",
+    "CorrectEntry",
+    "DeclareCodes",
+    "DeclareFunds",
     "Delegate",
-    "Installed",
+    "DestroyDay",
+    "DocumentAgreement",
+    "GovernanceAct",
+    "InstalledContracts",
     "InstitutionAct",
-    "Joint",
+    "InstitutionStatement",
+    "JointStatement",
     "ListSecurities",
     "MembersAct",
     "MembershipAct",
-    "Relate",
     "RemoveMember",
     "ReplaceIdentity",
     "ReplaceMemberKey",
@@ -68,14 +71,11 @@ __all__ = [
     "SetDeadlines",
     "SetMarket",
     "SetQuorum",
-    "Shred",
-    "StateCodes",
-    "StateFunds",
-    "Statement",
+    "StartRelationship",
     "StopContract",
-    "TakeBack",
     "Vote",
-    "Withdraw",
+    "WithdrawStatement",
+    "WithdrawVote",
     "act_digest",
     "decode_act",
     "encode_act",
@@ -105,19 +105,21 @@ InstitutionAct = (
     Delegate
     | Revoke
     | ReplaceIdentity
-    | Shred
+    | DestroyDay
     | AgreeRules
-    | TakeBack
-    | Relate
-    | StateCodes
-    | StateFunds
-    | Correct
+    | WithdrawStatement
+    | StartRelationship
+    | DeclareCodes
+    | DeclareFunds
+    | CorrectEntry
 )
-Act = Annotated[MembersAct | InstitutionAct | Withdraw | Installed, Field(discriminator="act")]
-ACT: TypeAdapter[Act] = TypeAdapter(Act)
+GovernanceAct = Annotated[
+    MembersAct | InstitutionAct | WithdrawVote | InstalledContracts, Field(discriminator="act")
+]
+ACT: TypeAdapter[GovernanceAct] = TypeAdapter(GovernanceAct)
 
 
-def encode_act(act: Act) -> bytes:
+def encode_act(act: GovernanceAct) -> bytes:
     """Encode a governance act as canonical JSON. Raises ActInvalidError if it is too large."""
     raw = canonical_bytes(act)
     if len(raw) > ACT_BYTES_MAX:
@@ -125,7 +127,7 @@ def encode_act(act: Act) -> bytes:
     return raw
 
 
-def decode_act(raw: bytes) -> Act:
+def decode_act(raw: bytes) -> GovernanceAct:
     """Decode a governance act. Raises ActInvalidError."""
     if len(raw) > ACT_BYTES_MAX:
         raise ActInvalidError(f"an act has at most {ACT_BYTES_MAX} bytes")
@@ -139,11 +141,11 @@ def decode_act(raw: bytes) -> Act:
         raise ActInvalidError(str(error)) from error
 
 
-def proposal_id(act: Act) -> str | None:
+def proposal_id(act: GovernanceAct) -> str | None:
     """Return the id shared by all votes or statements for one proposal; None if the act needs no others."""
     match act:
         case Vote():
             return act_digest(act)
-        case Joint():
+        case JointStatement():
             return act.id
     return None

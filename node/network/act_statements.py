@@ -22,55 +22,55 @@ from node.network.network_file import (
 )
 
 
-class Statement(Canonical):
+class InstitutionStatement(Canonical):
     """Base of an institution's signed governance acts. number: 1, 2 … per institution. signature: base64."""
 
     institution: Lei
     number: Annotated[int, Field(ge=1, le=WHOLE_NUMBER_MAX)]
     signature: str = ""
 
-    def signed(self, network: str) -> bytes:
+    def bytes_to_sign(self, network: str) -> bytes:
         """Return the bytes that the identity key signs. network: the network's id in hexadecimal."""
         unsigned = self.model_copy(update={"signature": ""})
         return f"{network}\n".encode() + canonical_bytes(unsigned)
 
 
-class Delegate(Statement):
+class Delegate(InstitutionStatement):
     """A statement that authorises an SP to act for the institution, or replaces that SP's keys."""
 
     act: Literal["delegate"] = "delegate"
     delegation: Delegation
 
 
-class Revoke(Statement):
+class Revoke(InstitutionStatement):
     """A statement that ends an SP's authority to act for the institution."""
 
     act: Literal["revoke"] = "revoke"
     sp: SpName
 
 
-class ReplaceIdentity(Statement):
+class ReplaceIdentity(InstitutionStatement):
     """A statement, signed with the old identity key, that gives the institution a new one."""
 
     act: Literal["replace_identity"] = "replace_identity"
     identity_key: str
 
 
-class Shred(Statement):
+class DestroyDay(InstitutionStatement):
     """A statement that makes all of the institution's nodes destroy its keys for one business day."""
 
     act: Literal["shred"] = "shred"
     day: datetime.date
 
 
-class TakeBack(Statement):
+class WithdrawStatement(InstitutionStatement):
     """A statement that withdraws the institution's proposal before the counterparty has agreed to it."""
 
     act: Literal["take_back"] = "take_back"
     proposal: Digest
 
 
-class Joint(Statement):
+class JointStatement(InstitutionStatement):
     """Base of statements that take effect only once both broker and investor have signed them."""
 
     broker: Lei
@@ -83,7 +83,7 @@ class Joint(Statement):
         return hashlib.sha256(b"yakujo joint 1\n" + canonical_bytes(content)).hexdigest()
 
 
-class Agreement(Joint):
+class DocumentAgreement(JointStatement):
     """Base of statements by which broker and investor agree on an encrypted document.
 
     document: the id of the document, which only the two sides can read (node.sealing.document).
@@ -92,7 +92,7 @@ class Agreement(Joint):
     document: Digest
 
 
-class AgreeRules(Agreement):
+class AgreeRules(DocumentAgreement):
     """A joint statement that adopts the next version of a relationship's rules from a trade date on."""
 
     act: Literal["agree_rules"] = "agree_rules"
@@ -100,7 +100,7 @@ class AgreeRules(Agreement):
     from_trade_date: datetime.date
 
 
-class StateCodes(Statement):
+class DeclareCodes(InstitutionStatement):
     """A statement of the name, BIC and local codes by which messages may refer to the institution."""
 
     act: Literal["state_codes"] = "state_codes"
@@ -109,7 +109,7 @@ class StateCodes(Statement):
     codes: Annotated[tuple[LocalCode, ...], Field(max_length=LISTED_MAX)] = ()
 
 
-class StateFunds(Statement):
+class DeclareFunds(InstitutionStatement):
     """A statement by which an investor adds funds, changes their aliases, or closes funds."""
 
     act: Literal["state_funds"] = "state_funds"
@@ -117,13 +117,13 @@ class StateFunds(Statement):
     closed: Annotated[tuple[FundAccount, ...], Field(max_length=LISTED_MAX)] = ()
 
 
-class Relate(Joint):
+class StartRelationship(JointStatement):
     """A joint statement that lets a broker and an investor confirm trades. Rules are agreed separately."""
 
     act: Literal["relate"] = "relate"
 
 
-class Correct(Agreement):
+class CorrectEntry(DocumentAgreement):
     """A joint statement that records an agreed correction to a ledger entry, which itself stays unchanged."""
 
     act: Literal["correct"] = "correct"

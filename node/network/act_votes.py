@@ -58,7 +58,7 @@ class Quorum(NamedTuple):
 
 
 MAJORITY = Quorum(over=True, part=1, of=2)
-DEFAULT: Mapping[str, Quorum] = {
+DEFAULT_QUORUMS: Mapping[str, Quorum] = {
     "admit_member": MAJORITY,
     "remove_member": MAJORITY,
     "replace_member_key": MAJORITY,
@@ -187,14 +187,14 @@ class SetMarket(Vote):
         return "set_calendar"
 
 
-class Withdraw(Canonical):
+class WithdrawVote(Canonical):
     """A member's withdrawal of its vote on an undecided proposal. proposal: its id."""
 
     act: Literal["withdraw"] = "withdraw"
     proposal: Digest
 
 
-class Installed(Canonical):
+class InstalledContracts(Canonical):
     """A member's announcement of all contracts installed on its node, replacing its earlier one."""
 
     act: Literal["installed"] = "installed"

@@ -6,10 +6,10 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from canonical.contracts import WITH_MARKETS
 from canonical.message import Role
-from node.keys.node_keys import PublicKeyInvalidError, encryption_public_key, signing_public_key
+from node.keys.node_keys import PublicKeyInvalidError, parse_encryption_key, parse_signing_key
 from node.network.network_file import Institution, Network
 
-Named: TypeAlias = Iterable[Sequence[tuple[str, str | None]]]
+EntryNames: TypeAlias = Iterable[Sequence[tuple[str, str | None]]]
 """The identifying field names and values of each entry in a list."""
 
 _IN_WORDS: Mapping[Role, str] = {Role.BROKER: "a broker", Role.INVESTOR: "an investor"}
@@ -22,7 +22,7 @@ def network_faults(network: Network) -> Iterator[str]:
     yield from _institutions(network)
     yield from _relationships(network)
     yield from _securities(network)
-    yield from _twice("calendars", ([("name", calendar.name)] for calendar in network.calendars))
+    yield from _find_duplicates("calendars", ([("name", calendar.name)] for calendar in network.calendars))
     yield from _markets(network)
     yield from _funds(network)
 
@@ -43,38 +43,40 @@ def _time_zone(network: Network) -> Iterator[str]:
 
 
 def _members(network: Network) -> Iterator[str]:
-    yield from _twice("members", ([("sp", m.sp), ("signing_key", m.signing_key)] for m in network.members))
+    yield from _find_duplicates(
+        "members", ([("sp", m.sp), ("signing_key", m.signing_key)] for m in network.members)
+    )
     for number, member in enumerate(network.members):
-        yield from _key(f"members.{number}.signing_key", signing_public_key, member.signing_key)
+        yield from _key(f"members.{number}.signing_key", parse_signing_key, member.signing_key)
 
 
 def _institutions(network: Network) -> Iterator[str]:
-    named: Named = (
+    named: EntryNames = (
         [("lei", i.lei), ("bic", i.bic), *(("codes", f"{c.code} of {c.issuer}") for c in i.codes)]
         for i in network.institutions
     )
-    yield from _twice("institutions", named)
-    identities: Named = ([("identity_key", i.identity_key)] for i in network.institutions)
-    yield from _twice("institutions", identities)
+    yield from _find_duplicates("institutions", named)
+    identities: EntryNames = ([("identity_key", i.identity_key)] for i in network.institutions)
+    yield from _find_duplicates("institutions", identities)
     members = {member.sp for member in network.members}
     for number, institution in enumerate(network.institutions):
         place = f"institutions.{number}"
-        yield from _key(f"{place}.identity_key", signing_public_key, institution.identity_key)
+        yield from _key(f"{place}.identity_key", parse_signing_key, institution.identity_key)
         yield from _delegations(f"{place}.delegations", institution, members)
 
 
 def _delegations(place: str, institution: Institution, members: set[str]) -> Iterator[str]:
-    yield from _twice(place, ([("sp", d.sp)] for d in institution.delegations))
+    yield from _find_duplicates(place, ([("sp", d.sp)] for d in institution.delegations))
     for number, delegation in enumerate(institution.delegations):
         if delegation.sp not in members:
             yield f"{place}.{number}.sp: {delegation.sp} is not a member"
-        yield from _key(f"{place}.{number}.encryption_key", encryption_public_key, delegation.encryption_key)
-        yield from _key(f"{place}.{number}.signing_key", signing_public_key, delegation.signing_key)
+        yield from _key(f"{place}.{number}.encryption_key", parse_encryption_key, delegation.encryption_key)
+        yield from _key(f"{place}.{number}.signing_key", parse_signing_key, delegation.signing_key)
 
 
 def _relationships(network: Network) -> Iterator[str]:
     pairs = ([("investor", f"{r.broker} and {r.investor}")] for r in network.relationships)
-    yield from _twice("relationships", pairs)
+    yield from _find_duplicates("relationships", pairs)
     for number, relationship in enumerate(network.relationships):
         for role, lei in ((Role.BROKER, relationship.broker), (Role.INVESTOR, relationship.investor)):
             yield from _party(f"relationships.{number}.{role}", network.by_lei, lei, role)
@@ -82,7 +84,7 @@ def _relationships(network: Network) -> Iterator[str]:
 
 def _securities(network: Network) -> Iterator[str]:
     codes = ([("isin", s.isin), ("japan_code", s.japan_code)] for s in network.securities)
-    yield from _twice("securities", codes)
+    yield from _find_duplicates("securities", codes)
 
 
 def _markets(network: Network) -> Iterator[str]:
@@ -104,7 +106,7 @@ def _funds(network: Network) -> Iterator[str]:
         [("account", f"{a.scheme} {a.code} of {fund.investor}") for a in (fund.account, *fund.aliases)]
         for fund in network.funds
     )
-    yield from _twice("funds", names)
+    yield from _find_duplicates("funds", names)
     for number, fund in enumerate(network.funds):
         yield from _party(f"funds.{number}.investor", network.by_lei, fund.investor, Role.INVESTOR)
 
@@ -123,7 +125,7 @@ def _key(place: str, read: Callable[[str], object], text: str) -> Iterator[str]:
         yield f"{place}: {error}"
 
 
-def _twice(place: str, entries: Named) -> Iterator[str]:
+def _find_duplicates(place: str, entries: EntryNames) -> Iterator[str]:
     """A fault for each value that an entry shares with an earlier one, or has itself twice."""
     seen: set[tuple[str, str]] = set()
     for number, values in enumerate(entries):

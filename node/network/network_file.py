@@ -2,7 +2,7 @@
 
 The SHA-256 of its canonical bytes, without the founders' signatures, is the network's id, which every block
 carries. A node with a different file is in a different network. Later changes are governance acts on the
-ledger (node.network.act, node.register.register).
+ledger (node.network.act, node.register.state).
 """
 
 import datetime
@@ -21,7 +21,7 @@ from canonical.market import Market
 from canonical.message import Role
 from canonical.rules import Rules
 from canonical.rules.timetable import Deadlines
-from node.keys.node_keys import signing_public_key
+from node.keys.node_keys import parse_signing_key
 
 ContractName = Annotated[str, Field(pattern=r"^[a-z][a-z0-9_]*/[1-9][0-9]*$")]
 SpName = Annotated[str, Field(pattern=r"^[a-z0-9][a-z0-9-]{0,31}$")]
@@ -54,7 +54,7 @@ class Delegation(Canonical):
     until: datetime.date | None = None
     signature: str = ""
 
-    def is_for(self, day: datetime.date) -> bool:
+    def is_valid_on(self, day: datetime.date) -> bool:
         """Return whether the delegation is still valid on a business day."""
         return self.until is None or day <= self.until
 
@@ -167,7 +167,7 @@ class Network(Canonical):
     @cached_property
     def signing_keys(self) -> dict[str, Ed25519PublicKey]:
         """The members' keys by SP name."""
-        return {member.sp: signing_public_key(member.signing_key) for member in self.members}
+        return {member.sp: parse_signing_key(member.signing_key) for member in self.members}
 
     @cached_property
     def by_lei(self) -> dict[str, Institution]:
@@ -192,7 +192,7 @@ class Network(Canonical):
         return self._served.get(sp, frozenset())
 
 
-def changed(network: Network, **changes: Any) -> Network:
+def copy_network(network: Network, **changes: Any) -> Network:
     """Return a copy of a network with some fields changed, without the original's cached properties."""
     fields = {name: getattr(network, name) for name in Network.model_fields}
     return Network(**{**fields, **changes})

@@ -1,12 +1,12 @@
 """Outbound messages: answers and copies, encoded in each client's format, queued once, sent in order.
 
-deliveries        decides which client gets which answer or copy
-due               encodes and queues one delivery
-retryable         replies and copies, with the data that a retry needs
-explanations      drops a result's diagnosis if wording it fails
-own_fields        restates a rejection in the fields of the client's own message
-earlier_messages  completes answers from earlier messages: differences, routing, a cancelled trade's funds
-third_party       drop copies for third parties
-answer_files      combines all answers to one file into one file
-sending           sends the queue over the link
+deliveries         decides which client gets which answer or copy
+pending_delivery   encodes and queues one delivery
+retryable          replies and copies, with the data that a retry needs
+explanations       drops a result's diagnosis if wording it fails
+rejection_fields   restates a rejection in the fields of the client's own message
+earlier_messages   completes answers from earlier messages: differences, routing, a cancelled trade's funds
+third_party        drop copies for third parties
+answer_files       combines all answers to one file into one file
+sender             sends the queue over the link
 """

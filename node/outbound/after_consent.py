@@ -18,7 +18,7 @@ ASK_OTHER = "ask the other side to change or cancel it"  # to who has consented:
 _NAME_CHARACTERS = 8  # of a message's digest, which tell answers of one outcome apart
 
 
-def before_consent(connection: sqlite3.Connection, answer: Answer) -> Iterator[Answer]:
+def readdress_to_replaced(connection: sqlite3.Connection, answer: Answer) -> Iterator[Answer]:
     """Yield an answer to a consent readdressed to each message that the consent replaced, if any."""
     if not answer.trade:
         return

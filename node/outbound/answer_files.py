@@ -10,29 +10,29 @@ from dataclasses import dataclass
 
 from adapters.link import Delivery
 from node.clients.client import Client
-from node.outbound.due import REFUSAL
+from node.outbound.pending_delivery import REFUSAL
 from node.store import delivery_table, raw_table
 
 QUIET_SECONDS = 0.5  # after the last answer, so that those that come together go out together
 
 
 @dataclass(frozen=True, slots=True)
-class Outgoing:
+class OutgoingBundle:
     """One message or file to send, with the numbers of the queued deliveries that it contains."""
 
     numbers: tuple[int, ...]
     delivery: Delivery
 
 
-def collected(
+def collect_ready(
     connection: sqlite3.Connection, client: Client, seconds: float, now: float
-) -> tuple[list[Outgoing], float | None]:
+) -> tuple[list[OutgoingBundle], float | None]:
     """Return the bundles ready to send, and the seconds until the next check (None if none waits).
 
     seconds: how long answers wait for others to the same file. now: seconds since 1970.
     """
     others = delivery_table.waiting_without_file(connection, client.name)
-    found = [Outgoing((row[0],), Delivery(*row[1:])) for row in others]
+    found = [OutgoingBundle((row[0],), Delivery(*row[1:])) for row in others]
     again: list[float] = []
     for raw, oldest, newest in delivery_table.files_with_answers(connection, client.name):
         due = oldest / 1e6 + seconds - now
@@ -44,7 +44,7 @@ def collected(
     return found, min(again, default=None)
 
 
-def _file(connection: sqlite3.Connection, client: Client, raw: int) -> list[Outgoing]:
+def _file(connection: sqlite3.Connection, client: Client, raw: int) -> list[OutgoingBundle]:
     """All answers to a file that wait: those that reject, and the others."""
     rows = delivery_table.answers_to_file(connection, client.name, raw)
     origin = raw_table.last_origin(connection, client.name, raw)
@@ -52,13 +52,13 @@ def _file(connection: sqlite3.Connection, client: Client, raw: int) -> list[Outg
     for kind, mapping, *told in rows:
         parts.setdefault((kind, mapping), []).append((told[0], told[1], told[2]))
     return [
-        Outgoing(
+        OutgoingBundle(
             tuple(number for number, _, _ in told),
             Delivery(
                 id=told[0][1],
                 client=client.name,
                 kind=kind,
-                raw=client.joined(mapping, [bytes(one) for _, _, one in told], refused=kind == REFUSAL),
+                raw=client.join_answers(mapping, [bytes(one) for _, _, one in told], refused=kind == REFUSAL),
                 answers=origin,
             ),
         )

@@ -16,41 +16,41 @@ from canonical.result import Result
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.submission import Submission
 from node.clients.client import Client
-from node.clients.reading_rights import rights_of
-from node.clients.refusal_log import note_refusal
-from node.clients.served import Served
+from node.clients.permissions import get_access_rights
+from node.clients.rejection_log import record_rejection
+from node.clients.served_clients import ServedClients
 from node.clients.staff import staff_name
 from node.clients.trust_bank import with_own_references
-from node.history.by_reference import has_same_sides
-from node.history.fate import senders_of
-from node.outbound.after_consent import before_consent
-from node.outbound.due import ANSWER, COPY, REFUSAL, Due
+from node.history.by_reference import has_same_parties
+from node.history.message_state import find_senders
+from node.outbound.after_consent import readdress_to_replaced
 from node.outbound.earlier_messages import (
-    Waited,
-    differing,
-    ended,
-    nothing_waited,
-    repeated_fields,
-    replaced_by,
-    with_funds,
+    WithheldCheck,
+    add_ended_funds,
+    build_cancellation_copies,
+    find_echo_fields,
+    find_mismatched_confirmations,
+    find_replaced_message,
+    nothing_withheld,
 )
-from node.outbound.open_funds import tells_funds_together, with_open_funds
-from node.outbound.own_fields import at_own_fields
-from node.outbound.third_party import answer_to_own, copy_for_third_party
-from node.store import delivery_table, said_table
+from node.outbound.open_funds import add_open_funds, answers_funds_together
+from node.outbound.pending_delivery import ANSWER, COPY, REFUSAL, PendingDelivery
+from node.outbound.rejection_fields import locate_in_native_fields
+from node.outbound.third_party import build_drop_copies, restrict_answer
+from node.store import decrypted_table, delivery_table
 from node.store.set_aside import WorkItem, savepoint, set_aside
 
 Recorded: TypeAlias = Callable[[sqlite3.Connection, str], Canonical | None]
 """What the matching has recorded under a key, in the store or not yet."""
 
 
-class Deliveries:
+class DeliveryRouter:
     """Queues answers, copies and instructions for clients; an id that is already queued is ignored.
 
     served: the clients set by the last call of `serve`.
     """
 
-    served: Served
+    served: ServedClients
 
     def __init__(self, sp: str, clients: Mapping[str, Client], network: str = "") -> None:
         """network: its id."""
@@ -61,7 +61,7 @@ class Deliveries:
         self._recorded: Recorded = lambda *_: None
         self._by_institution: dict[str, list[Client]] = {}
         self._removed: dict[str, Client] = {}
-        self._gathered: list[Due] | None = None
+        self._gathered: list[PendingDelivery] | None = None
         self._work: Callable[[], WorkItem] | None = None
         self.serve(clients)
 
@@ -75,10 +75,10 @@ class Deliveries:
         self._by_institution.clear()
         for client in clients.values():
             self._by_institution.setdefault(client.institution.lei, []).append(client)
-        self.served = Served(tuple(clients.values()), tuple(self._removed.values()))
+        self.served = ServedClients(tuple(clients.values()), tuple(self._removed.values()))
 
     @contextmanager
-    def gathering(self) -> Iterator[list[Due]]:
+    def collect(self) -> Iterator[list[PendingDelivery]]:
         """Collect deliveries in the yielded list, in order, for the caller to queue."""
         self._gathered = []
         try:
@@ -121,7 +121,7 @@ class Deliveries:
         """Return whether this node has a client of the institution."""
         return lei in self._by_institution
 
-    def copies_to(self, *leis: str) -> bool:
+    def wants_copies(self, *leis: str) -> bool:
         """Return whether a client of these institutions gets copies of counterparty messages."""
         return any(one.settings.copies for lei in leis for one in self._by_institution.get(lei, ()))
 
@@ -133,11 +133,11 @@ class Deliveries:
         """
         self._first_day, self._is_replaying = today, is_replaying
 
-    def learn_from(self, recorded: Recorded) -> None:
+    def set_record_source(self, recorded: Recorded) -> None:
         """Set the function that looks up the matching's current records."""
         self._recorded = recorded
 
-    def recorded(self, connection: sqlite3.Connection, key: str) -> Canonical | None:
+    def find_record(self, connection: sqlite3.Connection, key: str) -> Canonical | None:
         """Return the matching's record under a key, whether or not it is stored yet."""
         return self._recorded(connection, key)
 
@@ -145,18 +145,18 @@ class Deliveries:
         """Return whether a restore is replaying entries that clients were already answered for."""
         return self._is_replaying()
 
-    def is_of_today(self, day: datetime.date) -> bool:
+    def is_current_day(self, day: datetime.date) -> bool:
         """Return whether clients still await answers to messages of this business day."""
         return day >= self._first_day
 
     def note_route(self, connection: sqlite3.Connection, lei: str, sp: str, position: int) -> bool:
         """Record an institution's current provider; return whether it just failed over to this one."""
-        before = said_table.last_provider(connection, lei)
+        before = decrypted_table.last_provider(connection, lei)
         if before == sp:
             return False
-        if before is not None and said_table.has_submitted_after(connection, lei, position):
+        if before is not None and decrypted_table.has_submitted_after(connection, lei, position):
             return False  # the message has waited in a relationship that was set aside
-        said_table.set_last_provider(connection, lei, sp, position)
+        decrypted_table.set_last_provider(connection, lei, sp, position)
         backups = self._backups(lei)
         if before is None and sp != self._sp:
             delivery_table.hold_back(connection, backups)
@@ -169,7 +169,7 @@ class Deliveries:
         answer: Answer,
         day: datetime.date,
         again: Answer | None = None,
-        waited: Waited = nothing_waited,
+        waited: WithheldCheck = nothing_withheld,
     ) -> None:
         """Queue an answer for the institution's clients that sent the answered message here.
 
@@ -184,7 +184,7 @@ class Deliveries:
             self._queue_unless_heard, connection, lei, waited=waited, is_lost=day >= self._first_day
         )
         heard = queue(answer, again, {})
-        for own in before_consent(connection, answer):
+        for own in readdress_to_replaced(connection, answer):
             queue(own, None, heard)
 
     def _queue_unless_heard(
@@ -193,21 +193,21 @@ class Deliveries:
         lei: str,
         answer: Answer,
         again: Answer | None,
-        known: Mapping[str, Due],
+        known: Mapping[str, PendingDelivery],
         *,
-        waited: Waited,
+        waited: WithheldCheck,
         is_lost: bool,
-    ) -> dict[str, Due]:
+    ) -> dict[str, PendingDelivery]:
         """As `queue_answer`; gives what is due by it, by client. known: the same of an earlier call.
 
         is_lost: whether all hear it where nobody knows any more who has sent what it answers.
         """
-        heard = dict[str, Due]()
-        answer = with_funds(connection, lei, answer)
-        again = with_funds(connection, lei, again) if again is not None else None
+        heard = dict[str, PendingDelivery]()
+        answer = add_ended_funds(connection, lei, answer)
+        again = add_ended_funds(connection, lei, again) if again is not None else None
         source = answer.to[0].raw
         removed = [client for client in self._removed.values() if client.institution.lei == lei]
-        origins = senders_of(connection, source)
+        origins = find_senders(connection, source)
         clients = (*self._by_institution.get(lei, ()), *removed)
         is_lost = is_lost and not any(client.name in origins for client in clients)
         for client in clients:
@@ -215,40 +215,45 @@ class Deliveries:
                 continue
             if (row := origins.get(client.name)) is not None:
                 told = again if again is not None and client.hears_again else answer
-                told = answer_to_own(connection, client, told, self._network)
-                told = at_own_fields(connection, client, row[0], told)
-                heard[client.name] = self.queue_written(connection, client, row[0], told, json.loads(row[1]))
-                if client.tells_differences:
-                    own = answer_to_own(connection, client, answer, self._network)
+                told = restrict_answer(connection, client, told, self._network)
+                told = locate_in_native_fields(connection, client, row[0], told)
+                heard[client.name] = self.queue_for_client(
+                    connection, client, row[0], told, json.loads(row[1])
+                )
+                if client.reports_differences:
+                    own = restrict_answer(connection, client, answer, self._network)
                     self._queue_differing(connection, client, own, waited)
                 continue
-            if rights_of(client).hears is not None or client in removed:
+            if get_access_rights(client).hears is not None or client in removed:
                 continue  # it hears of its own words alone, and by copies
             said = (
-                said_table.submission_carried(connection, answer.to[0].raw, self._sp, by_sp=True)
+                decrypted_table.submission_carried(connection, answer.to[0].raw, self._sp, by_sp=True)
                 if is_lost
                 else None
             )
-            if said is None and client.settings.backup and self.speaks_here(connection, lei):
-                said = said_table.submission_carried(connection, answer.to[0].raw, self._sp, by_sp=False)
+            if said is None and client.settings.backup and self.is_active_provider(connection, lei):
+                said = decrypted_table.submission_carried(connection, answer.to[0].raw, self._sp, by_sp=False)
             if said is not None and (found := client.foreign_echo(said, _cancelled(connection, said))):
-                heard[client.name] = self.queue_written(connection, client, found[0], answer, found[1])
+                heard[client.name] = self.queue_for_client(connection, client, found[0], answer, found[1])
         return heard
 
     def _queue_alleged(self, connection: sqlite3.Connection, lei: str, answer: Answer) -> None:
         """Queue what answers no message of the institution's, for all clients that get answers."""
         for client in self._by_institution.get(lei, ()):
             is_silent = self._is_silent(connection, client, lei)
-            if client.alleged_with is not None and not is_silent and rights_of(client).hears is None:
-                self.queue_written(connection, client, client.alleged_with, answer, {})
+            if client.alleged_with is not None and not is_silent and get_access_rights(client).hears is None:
+                self.queue_for_client(connection, client, client.alleged_with, answer, {})
 
-    def speaks_here(self, connection: sqlite3.Connection, lei: str) -> bool:
+    def is_active_provider(self, connection: sqlite3.Connection, lei: str) -> bool:
         """Return whether the institution last submitted through this provider."""
-        return said_table.last_provider(connection, lei) == self._sp
+        return decrypted_table.last_provider(connection, lei) == self._sp
 
     def _is_silent(self, connection: sqlite3.Connection, client: Client, lei: str) -> bool:
         """Whether a client is a backup that its institution does not use now."""
-        return client.settings.backup and said_table.last_provider(connection, lei) not in (None, self._sp)
+        return client.settings.backup and decrypted_table.last_provider(connection, lei) not in (
+            None,
+            self._sp,
+        )
 
     def _backups(self, lei: str) -> list[str]:
         return [one.name for one in self._by_institution.get(lei, ()) if one.settings.backup]
@@ -257,25 +262,25 @@ class Deliveries:
         """After a failover to this provider, release the deliveries held back under a day secret."""
         delivery_table.release_held_back(connection, self._backups(lei), key_id)
 
-    def queue_written(
+    def queue_for_client(
         self,
         connection: sqlite3.Connection,
         client: Client,
         mapping: str,
         answer: Answer,
         echo: Mapping[str, str],
-    ) -> Due:
+    ) -> PendingDelivery:
         """Queue an answer for one client, encoded by its mapping, if the mapping defines one."""
         if (
             answer.status is AnswerStatus.FUNDS_MISMATCHED
-            and rights_of(client).hears is None
-            and tells_funds_together(client, mapping)
+            and get_access_rights(client).hears is None
+            and answers_funds_together(client, mapping)
         ):
-            answer = with_open_funds(connection, answer, self._network, partial(self._recorded, connection))
+            answer = add_open_funds(connection, answer, self._network, partial(self._recorded, connection))
         answer = with_own_references(answer)
         kind = REFUSAL if answer.status is AnswerStatus.REFUSED else ANSWER
         if kind == REFUSAL:
-            note_refusal(connection, client.name, answer)
+            record_rejection(connection, client.name, answer)
         about = (kind, answer.outcome, _status_label(answer), answer.to[0].raw)
         return self._queue(connection, client, answer.id, about, lambda: client.answer(mapping, answer, echo))
 
@@ -285,7 +290,7 @@ class Deliveries:
         lei: str,
         messages: Sequence[Message],
         source: str,
-        waited: Waited = nothing_waited,
+        waited: WithheldCheck = nothing_withheld,
         *,
         asks: bool = False,
     ) -> None:
@@ -296,56 +301,58 @@ class Deliveries:
         """
         sender = next(one.lei or "" for one in (messages[0].broker, messages[0].investor) if one.lei != lei)
         for client in self._by_institution.get(lei, ()):
-            hears = rights_of(client).hears
+            hears = get_access_rights(client).hears
             if hears is not None and not hears.at_once:
                 continue
             queue = partial(self._queue, is_silent=hears is None and self._is_silent(connection, client, lei))
             for message in messages if not asks else ():
                 about = (COPY, "", message.kind.value, source)
-                for told in ended(connection, client, message, sender, waited):
+                for told in build_cancellation_copies(connection, client, message, sender, waited):
                     queue(connection, client, told.name, about, told.write)
-            for message in client.messages_copied(messages):
+            for message in client.select_for_copy(messages):
                 name = f"{digest(message)[:32]}-copy"
                 about = (COPY, "", message.kind.value, source)
-                echo = repeated_fields(connection, client.name, lei, message)
-                earlier = replaced_by(connection, message, sender)
+                echo = find_echo_fields(connection, client.name, lei, message)
+                earlier = find_replaced_message(connection, message, sender)
                 queue(connection, client, name, about, partial(client.copy, message, echo, earlier))
 
     def queue_copies_of_staff(self, connection: sqlite3.Connection, submission: Submission) -> None:
         """Queue copies of what an institution's own people have sent here, for its clients that want them."""
         lei, source = submission.sender, submission.source
         wanting = [(one, one.for_staff) for one in self._by_institution.get(lei, ()) if one.for_staff]
-        if not wanting or staff_name(lei) not in senders_of(connection, source):
+        if not wanting or staff_name(lei) not in find_senders(connection, source):
             return
         for client, writing in wanting:
-            for message in writing.messages_copied(submission.messages):
+            for message in writing.select_for_copy(submission.messages):
                 about = (COPY, "", message.kind.value, source)
-                earlier = replaced_by(connection, message, lei)
+                earlier = find_replaced_message(connection, message, lei)
                 write = partial(writing.copy, message, earlier=earlier)
                 self._queue(connection, client, f"{digest(message)[:32]}-staff", about, write)
 
     def queue_third_party_copies(self, connection: sqlite3.Connection, lei: str, result: Result) -> None:
         """Queue drop copies for an institution's third parties when a trade is agreed or that ends."""
         for client in self._by_institution.get(lei, ()):
-            for name, status, write in copy_for_third_party(connection, client, result, self._network):
+            for name, status, write in build_drop_copies(connection, client, result, self._network):
                 self._queue(connection, client, name, (COPY, result.id, status, ""), write)
 
-    def custodians_of(self, lei: str) -> tuple[Client, ...]:
+    def list_custodians(self, lei: str) -> tuple[Client, ...]:
         """Return the clients that receive an institution's settlement instructions."""
         return tuple(one for one in self._by_institution.get(lei, ()) if one.settings.instructions)
 
-    def holders(self, connection: sqlite3.Connection, instruction: SettlementInstruction) -> list[Client]:
+    def find_recipients(
+        self, connection: sqlite3.Connection, instruction: SettlementInstruction
+    ) -> list[Client]:
         """Return the custodians that hold an instruction's fund, or got the instruction it cancels."""
-        every, account = self.custodians_of(instruction.owner.lei or ""), instruction.account.code
+        every, account = self.list_custodians(instruction.owner.lei or ""), instruction.account.code
         if instruction.cancels is not None:
             told = [one for one in every if _was_told(connection, one, instruction.cancels)]
             if told:
                 return told
         return [one for one in every if not one.settings.funds or account in one.settings.funds]
 
-    def instructing(self) -> list[str]:
+    def list_instructing_firms(self) -> list[str]:
         """Return the LEIs of the institutions that have a custodian client at this node."""
-        return sorted(lei for lei in self._by_institution if self.custodians_of(lei))
+        return sorted(lei for lei in self._by_institution if self.list_custodians(lei))
 
     def queue_instruction(
         self,
@@ -361,10 +368,12 @@ class Deliveries:
         self._queue(connection, client, instruction.reference, about, partial(client.instruct, instruction))
 
     def _queue_differing(
-        self, connection: sqlite3.Connection, client: Client, answer: Answer, waited: Waited
+        self, connection: sqlite3.Connection, client: Client, answer: Answer, waited: WithheldCheck
     ) -> None:
         """Queue the other side's confirmations with what is unlike, for a format that tells it there."""
-        for message, fund in differing(connection, client.institution.lei, answer, waited):
+        for message, fund in find_mismatched_confirmations(
+            connection, client.institution.lei, answer, waited
+        ):
             told = fund.model_copy(update={"uti": None})  # as copies have been named from the start
             name = f"{digest(message)[:32]}-{digest(told)[:16]}"
             about = (COPY, answer.outcome, message.kind.value, answer.to[0].raw)
@@ -380,9 +389,9 @@ class Deliveries:
         write: Callable[[], list[bytes]],
         *,
         is_silent: bool = False,
-    ) -> Due:
-        """Queue what `write` gives: see Due."""
-        due = Due(client.name, name, about, write, is_silent, self._is_replaying(), self._work)
+    ) -> PendingDelivery:
+        """Queue what `write` gives: see PendingDelivery."""
+        due = PendingDelivery(client.name, name, about, write, is_silent, self._is_replaying(), self._work)
         if self._gathered is None:
             due.queue(connection)
         else:
@@ -391,7 +400,7 @@ class Deliveries:
 
 
 def _was_told(connection: sqlite3.Connection, custodian: Client, reference: str) -> bool:
-    """Whether a custodian was given an instruction here. The names are those of Due.queue."""
+    """Whether a custodian was given an instruction here. The names are those of PendingDelivery.queue."""
     return delivery_table.exists(connection, f"{reference}-0-{custodian.name}")
 
 
@@ -400,12 +409,12 @@ def _cancelled(connection: sqlite3.Connection, submission: Submission) -> Submis
     first = submission.messages[0]
     if not isinstance(first, Cancellation):
         return None
-    found = said_table.submissions_with(connection, first.cancels, submission.sender)
+    found = decrypted_table.submissions_with(connection, first.cancels, submission.sender)
     return next(
         (
             one
             for one in found
-            if any(m.reference == first.cancels and has_same_sides(m, first) for m in one.messages)
+            if any(m.reference == first.cancels and has_same_parties(m, first) for m in one.messages)
         ),
         None,
     )

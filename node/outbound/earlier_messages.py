@@ -17,7 +17,7 @@ from decimal import Decimal
 from functools import partial
 from typing import NamedTuple
 
-from adapters.mapping.parts_before import parts_before
+from adapters.mapping.replaced_allocations import match_replaced_allocations
 from canonical.amounts import Charge, Money, Price, plain
 from canonical.answer import Answer, AnswerStatus, Finality, FundAnswer
 from canonical.contracts.facade import OfAccount, account_key
@@ -33,16 +33,16 @@ from canonical.message import (
 )
 from canonical.result import Source, Status
 from canonical.trade import FundFigures
-from node.clients.client import Client, accounts_of, parts_of
-from node.history.by_reference import has_same_sides, said_on_ledger
-from node.store import said_table
+from node.clients.client import Client, dump_accounts, get_fund_lines
+from node.history.by_reference import find_ledger_submissions, has_same_parties
+from node.store import decrypted_table
 
 _ENDED = (AnswerStatus.CANCELLED, AnswerStatus.UNMATCHED)
 _NAMES_FUNDS = (AllocationInstruction, Confirmation, InvestorCalculation)
 _OWN = (LinkKind.INVESTOR_BLOCK, LinkKind.BROKER_BLOCK)
 
 
-def with_funds(connection: sqlite3.Connection, lei: str, answer: Answer) -> Answer:
+def add_ended_funds(connection: sqlite3.Connection, lei: str, answer: Answer) -> Answer:
     """Add to an answer about a cancelled or unmatched trade the funds that its recipient had named."""
     if not answer.trade or answer.status not in _ENDED:
         return answer
@@ -75,7 +75,7 @@ def _messages(
 
 
 def _said(connection: sqlite3.Connection, lei: str, source: Source) -> Iterator[Message]:
-    for submission in said_table.submissions_of(connection, source.raw):
+    for submission in decrypted_table.submissions_of(connection, source.raw):
         for message in submission.messages if submission.sender == lei else ():
             if (message.kind, message.reference) == (source.kind, source.reference):
                 yield message
@@ -85,9 +85,9 @@ def _taken_back(
     connection: sqlite3.Connection, lei: str, by: Cancellation, answer: Answer
 ) -> Iterator[Message]:
     """The messages that one takes back; none where the same outcome answers them by themselves."""
-    for submission in said_table.submissions_not_in(connection, by.cancels, lei, answer.outcome):
+    for submission in decrypted_table.submissions_not_in(connection, by.cancels, lei, answer.outcome):
         for message in submission.messages:
-            if message.reference == by.cancels and has_same_sides(message, by):
+            if message.reference == by.cancels and has_same_parties(message, by):
                 yield message
 
 
@@ -98,23 +98,23 @@ def _funds(message: Message) -> Iterator[FundAnswer]:
             yield FundAnswer(account=fund.account, reference=fund.reference, status=Status.UNMATCHED)
 
 
-Waited = Callable[[Message], OfAccount]
+WithheldCheck = Callable[[Message], OfAccount]
 """A function that tells for which accounts a message's amounts were withheld from the counterparty."""
 
 
-def nothing_waited(message: Message) -> OfAccount:  # noqa: ARG001 - as Waited has it
+def nothing_withheld(message: Message) -> OfAccount:  # noqa: ARG001 - as Waited has it
     """Return a predicate saying that no account's amounts were withheld: the default check."""
     return lambda _: False
 
 
-class EndedCopy(NamedTuple):
+class CancellationCopy(NamedTuple):
     """A copy that cancels an earlier copy. name: unique per client. write: encodes it."""
 
     name: str
     write: Callable[[], list[bytes]]
 
 
-def replaced_by(connection: sqlite3.Connection, message: Message, sender: str) -> Message | None:
+def find_replaced_message(connection: sqlite3.Connection, message: Message, sender: str) -> Message | None:
     """Return the earlier message that `message` replaces, or None if none is known."""
     if message.replaces is None:
         return None
@@ -124,22 +124,22 @@ def replaced_by(connection: sqlite3.Connection, message: Message, sender: str) -
     )
 
 
-def ended(
+def build_cancellation_copies(
     connection: sqlite3.Connection,
     client: Client,
     message: Message,
     sender: str,
-    waited: Waited = nothing_waited,
-) -> Iterator[EndedCopy]:
+    waited: WithheldCheck = nothing_withheld,
+) -> Iterator[CancellationCopy]:
     """Yield copies that cancel the funds a message withdraws, for a client that got a copy per fund.
 
     waited: the figures withheld from earlier copies.
     """
     if isinstance(message, Cancellation):
-        told: dict[str, EndedCopy] = {}  # by the mapping that writes it, which several kinds may share
+        told: dict[str, CancellationCopy] = {}  # by the mapping that writes it, which several kinds may share
         for earlier in _earlier(connection, message.cancels, sender, message):
-            if client.tells_cancellations(earlier):
-                every, heard = accounts_of(earlier), _heard(earlier, waited)
+            if client.can_copy_cancellation(earlier):
+                every, heard = dump_accounts(earlier), _heard(earlier, waited)
                 gone = [
                     n for n in heard if message.account is None or every[n] == message.account.model_dump()
                 ]
@@ -149,37 +149,37 @@ def ended(
                     )
         yield from told.values()
         return
-    before = replaced_by(connection, message, sender)
-    if before is not None and client.tells_cancellations(before):
-        kept = parts_before(parts_of(message), parts_of(before))
+    before = find_replaced_message(connection, message, sender)
+    if before is not None and client.can_copy_cancellation(before):
+        kept = match_replaced_allocations(get_fund_lines(message), get_fund_lines(before))
         gone = [number for number in _heard(before, waited) if number not in kept]
         if gone:
             yield _told(client, before, message, gone)
 
 
-def _heard(message: Message, waited: Waited) -> list[int]:
+def _heard(message: Message, waited: WithheldCheck) -> list[int]:
     """The numbers of the funds of a message of which its copy was told, from 0."""
-    accounts, waits = accounts_of(message), waited(message)
+    accounts, waits = dump_accounts(message), waited(message)
     return [number for number, a in enumerate(accounts) if not waits("{scheme}:{code}".format(**a))]
 
 
-def _told(client: Client, earlier: Message, by: Message, gone: list[int]) -> EndedCopy:
+def _told(client: Client, earlier: Message, by: Message, gone: list[int]) -> CancellationCopy:
     name = f"{digest(by)[:32]}-{earlier.kind.value}-end"
-    return EndedCopy(name, partial(client.copy_of_cancellation, earlier, by, gone))
+    return CancellationCopy(name, partial(client.copy_of_cancellation, earlier, by, gone))
 
 
 def _earlier(connection: sqlite3.Connection, reference: str, sender: str, like: Message) -> Iterator[Message]:
     """What a side has said under a reference, each kind once. like: a message to the same other side."""
     kinds = set()
-    for messages in said_on_ledger(connection, reference, sender, like):
+    for messages in find_ledger_submissions(connection, reference, sender, like):
         for message in messages:
             if message.reference == reference and message.kind not in kinds:
                 kinds.add(message.kind)
                 yield message
 
 
-def differing(
-    connection: sqlite3.Connection, investor: str, answer: Answer, waited: Waited = nothing_waited
+def find_mismatched_confirmations(
+    connection: sqlite3.Connection, investor: str, answer: Answer, waited: WithheldCheck = nothing_withheld
 ) -> Iterator[tuple[Confirmation, FundAnswer]]:
     """Yield each differing fund of a final answer, with the investor's copy of its confirmation.
 
@@ -196,11 +196,15 @@ def differing(
 
 
 def _confirmation(
-    connection: sqlite3.Connection, to: tuple[str, str], reference: str, fund: FundAnswer, waited: Waited
+    connection: sqlite3.Connection,
+    to: tuple[str, str],
+    reference: str,
+    fund: FundAnswer,
+    waited: WithheldCheck,
 ) -> Confirmation | None:
     """to: the outcome, and the investor."""
     outcome, investor = to
-    found = said_table.broker_submissions_with(connection, reference, outcome)
+    found = decrypted_table.broker_submissions_with(connection, reference, outcome)
     said = (message for submission in found for message in submission.messages)
     for message in said:
         if not isinstance(message, Confirmation):
@@ -237,14 +241,14 @@ def _value(figures: FundFigures, name: str) -> str | None:
     return plain(value) if isinstance(value, Decimal) else None
 
 
-def repeated_fields(
+def find_echo_fields(
     connection: sqlite3.Connection, client: str, lei: str, message: Message
 ) -> dict[str, str]:
     """Return the fields to echo from the client's message that `message` links to; empty if none."""
     other = message.investor.lei if message.broker.lei == lei else message.broker.lei
     for link in message.links:
         if link.kind in _OWN:
-            echo = said_table.last_echo(connection, link.value, lei, client, other)
+            echo = decrypted_table.last_echo(connection, link.value, lei, client, other)
             if echo is not None:
                 return echo
     return {}

@@ -13,7 +13,7 @@ OnError = Callable[[str, str, Exception], None]
 WITHOUT_EXPLANATION = "The result is shown and sent with both figures, without the explanation"
 
 
-def explainable(outcome: Outcome, on_error: OnError) -> Outcome:
+def drop_broken_diagnosis(outcome: Outcome, on_error: OnError) -> Outcome:
     """Return an outcome for people to read: without its diagnosis, if that cannot be put into words.
 
     The stored and attested outcome stays as it is.

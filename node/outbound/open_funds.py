@@ -14,20 +14,20 @@ from canonical.contracts.state import View
 from canonical.finality import with_finality
 from canonical.result import FundState, Result, Status
 from node.clients.client import Client
-from node.history.parts import parts_of
-from node.outbound.explanations import explainable
+from node.history.partial_messages import find_partial_messages
+from node.outbound.explanations import drop_broken_diagnosis
 from node.store import outcome_table
 from node.store.internal_errors import raise_error_alarm
 
 
-def tells_funds_together(client: Client, mapping: str) -> bool:
+def answers_funds_together(client: Client, mapping: str) -> bool:
     """Return whether a mapping's messages are answered by one message for all funds of a trade."""
     if client.format.unmapped:
         return False
     return not any(client.mapping(name).each for name in client.mapping(mapping).answer)
 
 
-def with_open_funds(connection: sqlite3.Connection, answer: Answer, network: str, view: View) -> Answer:
+def add_open_funds(connection: sqlite3.Connection, answer: Answer, network: str, view: View) -> Answer:
     """Return a funds-mismatched answer extended with every fund that still differs.
 
     network: its id, for UTIs. view: the matching's current records, stored or not.
@@ -38,11 +38,13 @@ def with_open_funds(connection: sqlite3.Connection, answer: Answer, network: str
     assert result is not None, "an outcome is stored before it is answered"
     if not isinstance(result, Result):
         return answer  # it says again how a trade stands, with all funds
-    if len(result.funds) >= result.funds_total or first.raw in parts_of(connection, result, first.author):
+    if len(result.funds) >= result.funds_total or first.raw in find_partial_messages(
+        connection, result, first.author
+    ):
         return answer
     known = tuple(_still_differing(connection, result, view))
     whole = result.model_copy(update={"funds": (*result.funds, *known)})
-    whole = explainable(whole, partial(raise_error_alarm, connection))
+    whole = drop_broken_diagnosis(whole, partial(raise_error_alarm, connection))
     told = (one for one in answers(whole, first.author, network=network) if one.to[0].raw == first.raw)
     same = next(told, None) if known else None
     return with_finality(same, answer.finality).model_copy(update={"id": answer.id}) if same else answer

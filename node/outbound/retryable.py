@@ -12,8 +12,8 @@ from canonical.encoding import canonical_bytes
 from canonical.message import Message
 from canonical.submission import SUBMISSION, Submission
 from node.clients.client import Client
-from node.outbound.deliveries import Deliveries
-from node.outbound.earlier_messages import Waited, nothing_waited
+from node.outbound.deliveries import DeliveryRouter
+from node.outbound.earlier_messages import WithheldCheck, nothing_withheld
 from node.store import outcome_table
 from node.store.set_aside import WorkItem, WorkKind, list_failed_for, remove
 
@@ -26,7 +26,7 @@ class _Reply(BaseModel, defer_build=True):
     answer: Answer
 
 
-class Copies(NamedTuple):
+class CopyRequest(NamedTuple):
     """Counterparty messages to be copied to one institution.
 
     source: the digest of their raw message. position: of the entry that lets the institution see them. asks:
@@ -40,12 +40,12 @@ class Copies(NamedTuple):
     asks: bool = False
 
 
-_COPIES: TypeAdapter[Copies] = TypeAdapter(Copies, config={"defer_build": True})
+_COPIES: TypeAdapter[CopyRequest] = TypeAdapter(CopyRequest, config={"defer_build": True})
 
 
 def queue_reply(
     connection: sqlite3.Connection,
-    deliveries: Deliveries,
+    deliveries: DeliveryRouter,
     client: Client,
     mapping: str,
     answer: Answer,
@@ -65,12 +65,12 @@ def queue_reply(
             detail=_Reply(mapping=mapping, echo=echo, answer=answer).model_dump_json(exclude_none=True),
         )
 
-    queue = partial(deliveries.queue_written, connection, client, mapping, answer, echo)
+    queue = partial(deliveries.queue_for_client, connection, client, mapping, answer, echo)
     deliveries.attempt(connection, item, queue)
 
 
 def retry_reply(
-    connection: sqlite3.Connection, deliveries: Deliveries, client: Client, item: WorkItem
+    connection: sqlite3.Connection, deliveries: DeliveryRouter, client: Client, item: WorkItem
 ) -> None:
     """Queue a reply that was set aside."""
     reply = _Reply.model_validate_json(item.detail)
@@ -78,19 +78,22 @@ def retry_reply(
 
 
 def queue_copies(
-    connection: sqlite3.Connection, deliveries: Deliveries, copies: Copies, waited: Waited = nothing_waited
+    connection: sqlite3.Connection,
+    deliveries: DeliveryRouter,
+    copies: CopyRequest,
+    waited: WithheldCheck = nothing_withheld,
 ) -> None:
-    """Queue copies of the counterparty's messages. waited: see Deliveries.queue_copies."""
+    """Queue copies of the counterparty's messages. waited: see DeliveryRouter.queue_copies."""
     for item, earlier in _failed_originals(connection, copies):
         # The original must not follow what corrects or cancels it: it goes out now, or never.
         remove(connection, item)
-        _attempt_copies(connection, deliveries, earlier, nothing_waited)
+        _attempt_copies(connection, deliveries, earlier, nothing_withheld)
         remove(connection, item)
     _attempt_copies(connection, deliveries, copies, waited)
 
 
 def _attempt_copies(
-    connection: sqlite3.Connection, deliveries: Deliveries, copies: Copies, waited: Waited
+    connection: sqlite3.Connection, deliveries: DeliveryRouter, copies: CopyRequest, waited: WithheldCheck
 ) -> None:
     lei = copies.institution
     queue = partial(deliveries.queue_copies, connection, lei, copies.messages, copies.source, waited)
@@ -100,7 +103,7 @@ def _attempt_copies(
 
 
 def queue_staff_copies(
-    connection: sqlite3.Connection, deliveries: Deliveries, submission: Submission, position: int
+    connection: sqlite3.Connection, deliveries: DeliveryRouter, submission: Submission, position: int
 ) -> None:
     """Queue copies of the messages that an institution's staff sent, for its own systems."""
 
@@ -118,7 +121,7 @@ def queue_staff_copies(
     deliveries.attempt(connection, item, partial(deliveries.queue_copies_of_staff, connection, submission))
 
 
-def retry_copies(connection: sqlite3.Connection, deliveries: Deliveries, item: WorkItem) -> None:
+def retry_copies(connection: sqlite3.Connection, deliveries: DeliveryRouter, item: WorkItem) -> None:
     """Queue copies that were set aside."""
     if item.key.startswith("staff/"):
         queue_staff_copies(connection, deliveries, SUBMISSION.validate_json(item.detail), item.position or 0)
@@ -126,7 +129,7 @@ def retry_copies(connection: sqlite3.Connection, deliveries: Deliveries, item: W
         queue_copies(connection, deliveries, _COPIES.validate_json(item.detail))
 
 
-def _copies_item(connection: sqlite3.Connection, copies: Copies) -> WorkItem:
+def _copies_item(connection: sqlite3.Connection, copies: CopyRequest) -> WorkItem:
     trade = outcome_table.trade_at(connection, copies.position)
     about = f" in trade {trade}" if trade else ""
     return WorkItem(
@@ -141,7 +144,9 @@ def _copies_item(connection: sqlite3.Connection, copies: Copies) -> WorkItem:
     )
 
 
-def _failed_originals(connection: sqlite3.Connection, copies: Copies) -> Iterator[tuple[WorkItem, Copies]]:
+def _failed_originals(
+    connection: sqlite3.Connection, copies: CopyRequest
+) -> Iterator[tuple[WorkItem, CopyRequest]]:
     """Yield the copies that are set aside, of the messages that these replace or cancel."""
     named = {
         name for one in copies.messages for name in (one.replaces, getattr(one, "cancels", None)) if name

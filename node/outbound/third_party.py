@@ -28,10 +28,10 @@ from canonical.message import (
 from canonical.result import BlockState, FundState, Outcome, Result, Source, TradeStatus
 from canonical.trade import BlockFigures
 from node.clients.client import Client
-from node.clients.reading_rights import Hearing, rights_of
-from node.history.fate import senders_of
-from node.outbound.explanations import explainable
-from node.store import outcome_table, said_table
+from node.clients.permissions import DropCopyScope, get_access_rights
+from node.history.message_state import find_senders
+from node.outbound.explanations import drop_broken_diagnosis
+from node.store import decrypted_table, outcome_table
 from node.store.internal_errors import raise_error_alarm
 
 WithFigures = Confirmation | InvestorCalculation
@@ -48,60 +48,66 @@ class ThirdPartyCopy(NamedTuple):
     write: Callable[[], list[bytes]]
 
 
-def copy_for_third_party(
+def build_drop_copies(
     connection: sqlite3.Connection, client: Client, result: Result, network: str
 ) -> Iterator[ThirdPartyCopy]:
     """Yield a client's drop copies of a result; none unless it is a third party and it was agreed.
 
     network: the network's id.
     """
-    hears = rights_of(client).hears
-    known = heard_of(connection, hears, result) if hears is not None else None
+    hears = get_access_rights(client).hears
+    known = filter_for_third_party(connection, hears, result) if hears is not None else None
     if hears is None or known is None:
         return
-    agreed = tuple(agreed_on(connection, hears, known, client.messages_copied)) if both_agree(known) else ()
+    agreed = (
+        tuple(iter_agreed_messages(connection, hears, known, client.select_for_copy))
+        if is_agreed_by_both(known)
+        else ()
+    )
     if not hears.at_once:
         for message in agreed:
             name = f"{digest(message)[:32]}-copy"
             yield ThirdPartyCopy(name, message.kind.value, partial(client.copy, message))
     if _has_spoken(connection, client, known):
         return  # it is answered
-    answer = _as_copied(heard_answer(hears, known, network), agreed)
+    answer = _as_copied(build_third_party_answer(hears, known, network), agreed)
     yield ThirdPartyCopy(answer.id, answer.status.value, partial(client.result_for_third_party, answer))
 
 
-def heard_of(connection: sqlite3.Connection, hears: Hearing, result: Result) -> Result | None:
+def filter_for_third_party(
+    connection: sqlite3.Connection, hears: DropCopyScope, result: Result
+) -> Result | None:
     """Return the part of a final result that a third party may see; None if it is not reported."""
     if not _is_news(connection, result):
         return None
-    return result_of_held(connection, hears.funds, result) if hears.funds else result
+    return restrict_result(connection, hears.funds, result) if hears.funds else result
 
 
-def heard_answer(hears: Hearing, known: Result, network: str = "") -> Answer:
+def build_third_party_answer(hears: DropCopyScope, known: Result, network: str = "") -> Answer:
     """Build a third party's answer from the already filtered result `known`. network: id, for UTIs."""
     answer = overheard(known, hears.role, network)
-    return answer.model_copy(update={"to": tuple(unnamed(hears, source) for source in answer.to)})
+    return answer.model_copy(update={"to": tuple(redact_source(hears, source) for source in answer.to)})
 
 
-def unnamed(hears: Hearing, source: Source) -> Source:
+def redact_source(hears: DropCopyScope, source: Source) -> Source:
     """Remove a source's digest for a holder of only some funds, who could test guesses against it."""
     return source.model_copy(update={"raw": ""}) if hears.funds else source
 
 
-def answer_to_own(connection: sqlite3.Connection, client: Client, answer: Answer, network: str) -> Answer:
+def restrict_answer(connection: sqlite3.Connection, client: Client, answer: Answer, network: str) -> Answer:
     """Restrict an answer to a third party's own message to the funds that it may see.
 
     network: the network's id.
     """
-    hears = rights_of(client).hears
+    hears = get_access_rights(client).hears
     if hears is None or not hears.funds:
         return answer
     stored = outcome_table.find(connection, answer.outcome)
     if not isinstance(stored, Result):
         return answer  # a receipt or a rejection
-    result = explainable(stored, partial(raise_error_alarm, connection))
+    result = drop_broken_diagnosis(stored, partial(raise_error_alarm, connection))
     assert isinstance(result, Result), "as asked for"
-    known = result_of_held(connection, hears.funds, result)
+    known = restrict_result(connection, hears.funds, result)
     told = answers(known, hears.role, network=network) if known is not None else ()
     same = next((one for one in told if one.to[0].raw == answer.to[0].raw), None)
     if same is None:  # what it has said is about funds that others hold
@@ -138,7 +144,7 @@ def _is_news(connection: sqlite3.Connection, result: Result) -> bool:
     if result.change is not None or result.status is TradeStatus.CHANGE_REQUESTED:
         return False
     was_agreed = outcome_table.was_agreed_before(connection, result)
-    if both_agree(result):
+    if is_agreed_by_both(result):
         return not (result.requests and was_agreed)
     return was_agreed or result.status is TradeStatus.CANCEL_AGREED
 
@@ -147,16 +153,16 @@ def _has_spoken(connection: sqlite3.Connection, client: Client, result: Result) 
     """Whether a result rests on an affirmation of the client's own, and its format answers these."""
     raws = dict.fromkeys(source.raw for fund in result.funds for source in fund.sources)
     is_answered = bool(client.settings.reads) and client.alleged_with is not None
-    return is_answered and any(client.name in senders_of(connection, raw) for raw in raws)
+    return is_answered and any(client.name in find_senders(connection, raw) for raw in raws)
 
 
-def both_agree(result: Result) -> bool:
+def is_agreed_by_both(result: Result) -> bool:
     """Return whether broker and investor agree, even if a trust bank has yet to affirm."""
     return result.status is TradeStatus.MATCH_AGREED or result.waiting is not None
 
 
-def agreed_on(
-    connection: sqlite3.Connection, hears: Hearing, result: Result, wanted: Wanted
+def iter_agreed_messages(
+    connection: sqlite3.Connection, hears: DropCopyScope, result: Result, wanted: Wanted
 ) -> Iterator[Message]:
     """Yield the counterparty messages behind an agreed trade that `wanted` selects.
 
@@ -172,11 +178,11 @@ def agreed_on(
                 yield from _that_holds(message, result) if isinstance(message, Confirmation) else (message,)
                 continue
             parts = _that_holds(message, result) if isinstance(message, _WITH_FIGURES) else (message,)
-            yield from (message_of_held(part, message, hears.funds) for part in parts)
+            yield from (restrict_message(part, message, hears.funds) for part in parts)
 
 
 def _said(connection: sqlite3.Connection, raw: str) -> tuple[Message, ...]:
-    return next((submission.messages for submission in said_table.submissions_of(connection, raw)), ())
+    return next((submission.messages for submission in decrypted_table.submissions_of(connection, raw)), ())
 
 
 def _that_holds(message: WithFigures, result: Result) -> Iterator[WithFigures]:
@@ -224,7 +230,7 @@ _OF_MESSAGE = frozenset(
 """The same of a message, beside what its kind needs."""
 
 
-def result_of_held(connection: sqlite3.Connection, funds: AbstractSet[str], result: Result) -> Result | None:
+def restrict_result(connection: sqlite3.Connection, funds: AbstractSet[str], result: Result) -> Result | None:
     """Return a result restricted to these funds; None if the trade has none of them.
 
     A fund counts if it was in the trade when that was agreed.
@@ -274,7 +280,7 @@ def _of_one_fund_each(diagnosis: Diagnosis | None) -> Diagnosis | None:
     return diagnosis.model_copy(update={"causes": tuple(causes)}) if diagnosis and causes else None
 
 
-def message_of_held(message: Message, whole: Message, funds: AbstractSet[str]) -> Message:
+def restrict_message(message: Message, whole: Message, funds: AbstractSet[str]) -> Message:
     """Return a message, or a part of it, without data on funds other than `funds`.
 
     whole: the message as it was sent.

@@ -12,12 +12,19 @@ from canonical.diagnosis.cause import Kind as CauseKind
 from canonical.diagnosis.written import grouped, has_uncompared_inputs, parting
 from canonical.message import Role
 from canonical.problems import Problem
-from node.overview.facts import OTHER, OpenTrade
-from node.overview.grouping import DAYS, MONEY, Group, correction_of, values_of, worth
-from node.overview.mistakes import NO_FIELDS, mistake
+from node.overview.bilingual_text import join_words, untranslated, words
+from node.overview.break_groups import (
+    DAYS,
+    MONEY,
+    BreakGroup,
+    format_both_values,
+    suggest_correction,
+    total_notional,
+)
+from node.overview.japanese_problems import NO_FIELDS, translate_problem
+from node.overview.models import Acts, Words
+from node.overview.open_trade import OTHER, OpenTrade
 from node.overview.reasons import REFUSING, Kind, is_wrong
-from node.overview.today import Acts, Words
-from node.overview.wording import join_words, untranslated, words
 
 _ENGLISH_NAMES, _JAPANESE_NAMES = (
     {**{kind.value: name for kind, name in language.FEES.items()}, **language.FIELD_NAMES}
@@ -38,7 +45,7 @@ _HOUR = 60
 _SOON = 2 * _HOUR  # minutes, which are counted one by one
 
 
-def headline(
+def format_headline(
     trades: int, open_trades: int, needs_you: int, left: timedelta | None, *, is_past: bool = False
 ) -> Words:
     """Summarise the day in a sentence or two. left: until the next deadline."""
@@ -81,7 +88,7 @@ def describe_deal(trade: OpenTrade) -> Words:
     )
 
 
-def title(group: Group) -> Words:
+def format_title(group: BreakGroup) -> Words:
     """Return the title of a break. Text codes that end in "_own" are about the viewer's own side."""
     reason = group.reason
     if reason.kind is Kind.DIFFERS:
@@ -104,7 +111,7 @@ def acting_party(acts: Acts, name: str, kind: Kind | None = None) -> Words:
     return words(_THIRD_PARTIES[kind], name=name) if kind in _THIRD_PARTIES else untranslated(name)
 
 
-def _mismatch_title(group: Group) -> Words:
+def _mismatch_title(group: BreakGroup) -> Words:
     cause = group.reason.cause
     field = field_name(group.field) if cause is None else (english.field_of(cause), japanese.field_of(cause))
     why = _both_figures(group) if cause is None else _explain(cause, group)
@@ -112,7 +119,7 @@ def _mismatch_title(group: Group) -> Words:
     return words(code, field=field, name=group.name, cause=why)
 
 
-def _explain(cause: Cause, group: Group) -> Words:
+def _explain(cause: Cause, group: BreakGroup) -> Words:
     """Say how the two sides come to their figures."""
     if cause.kind is CauseKind.EXCHANGED:
         return words("mismatch_exchanged")
@@ -144,11 +151,11 @@ def _explain(cause: Cause, group: Group) -> Words:
     return words("mismatch_as_agreed", methods=methods) if is_clear else methods
 
 
-def _about_side(code: str, group: Group, side: Role, **parameters: object) -> Words:
+def _about_side(code: str, group: BreakGroup, side: Role, **parameters: object) -> Words:
     return words(f"{code}_own" if side is group.reader.role else code, name=group.name, **parameters)
 
 
-def _method(cause: Cause, group: Group, side: Role, view: View) -> Words:
+def _method(cause: Cause, group: BreakGroup, side: Role, view: View) -> Words:
     """Say how one side calculates: "Example Securities truncates", "you truncate"."""
     method = english.ways(cause, view)
     if side is group.reader.role:
@@ -156,7 +163,7 @@ def _method(cause: Cause, group: Group, side: Role, view: View) -> Words:
     return _about_side("mismatch_method", group, side, method=(method, japanese.ways(cause, view)))
 
 
-def _off_rules(cause: Cause, group: Group, agreed: Role) -> Words:
+def _off_rules(cause: Cause, group: BreakGroup, agreed: Role) -> Words:
     """Describe an unexplained figure, where that of the side `agreed` follows the agreed rules."""
     code = "mismatch_off_rules"
     if cause.fee is not None and "0" in (cause.broker.figure, cause.investor.figure):
@@ -165,16 +172,16 @@ def _off_rules(cause: Cause, group: Group, agreed: Role) -> Words:
     return _about_side(code, group, OTHER[agreed])
 
 
-def _both_figures(group: Group) -> Words:
+def _both_figures(group: BreakGroup) -> Words:
     """Give both figures if there is one pair, else say that they differ."""
-    pairs = {values_of(parted, group.reader.role) for _, parted in group.parted}
+    pairs = {format_both_values(parted, group.reader.role) for _, parted in group.parted}
     if len(pairs) != 1:
         return words("mismatch_pairs", name=group.name)
     yours, theirs = (_figure(group, group.field, value) for value in pairs.pop())
     return words("mismatch_pair", name=group.name, yours=yours, theirs=theirs)
 
 
-def _figure(group: Group, field: str, value: str | None) -> Words:
+def _figure(group: BreakGroup, field: str, value: str | None) -> Words:
     if not value:
         return words("no_value")
     if field in MONEY and group.currency == "JPY":
@@ -184,7 +191,7 @@ def _figure(group: Group, field: str, value: str | None) -> Words:
     )
 
 
-def extent(group: Group) -> Words:
+def describe_extent(group: BreakGroup) -> Words:
     """Describe which trades a break affects, and by how much."""
     if group.reason.kind is Kind.REFUSED:
         return join_words("join_sentences", map(describe_problem, group.refusal.problems[:2]))
@@ -207,13 +214,13 @@ def describe_problem(problem: Problem, *, with_line: bool = True) -> Words:
         before = words("fault_line", line=line).en.capitalize() if line else ""
     return Words(
         en=f"{before}: {text}." if before else f"{text[:1].upper()}{text[1:]}.",
-        ja=f"{place.ja}: {mistake(problem)}" if place.ja else mistake(problem),
+        ja=f"{place.ja}: {translate_problem(problem)}" if place.ja else translate_problem(problem),
     )
 
 
-def _deals(group: Group) -> Words:
+def _deals(group: BreakGroup) -> Words:
     """Name the first trade, and give the value of all."""
-    count, value, deals = len(group.trades), worth(group.trades), describe_deal(group.trades[0])
+    count, value, deals = len(group.trades), total_notional(group.trades), describe_deal(group.trades[0])
     if count > 1:
         deals = words("extent_more", deal=deals, count=count - 1)
     if value:
@@ -221,22 +228,24 @@ def _deals(group: Group) -> Words:
     return words("extent", text=deals)
 
 
-def _one_difference(group: Group) -> Words:
+def _one_difference(group: BreakGroup) -> Words:
     """Say where the only difference is, with both figures unless the title has them."""
     trade, parted = group.parted[0]
     place = untranslated(trade.security)
     if parted.account:
         place = words("extent_fund", security=place, account=parted.account)
     parts = [words("extent_difference", amount=_amount(group.apart[0], group))] if group.apart else []
-    if _both_figures(group).en not in title(group).en:
-        yours, theirs = (_figure(group, group.field, one) for one in values_of(parted, group.reader.role))
+    if _both_figures(group).en not in format_title(group).en:
+        yours, theirs = (
+            _figure(group, group.field, one) for one in format_both_values(parted, group.reader.role)
+        )
         parts.insert(0, words("extent_figures", yours=yours, theirs=theirs))
     if not parts:
         return words("extent", text=place)
     return words("extent_one", place=place, figures=join_words("join_comma", parts))
 
 
-def _differences(group: Group) -> Words:
+def _differences(group: BreakGroup) -> Words:
     """Say by how much several figures differ."""
     places = words("count_trades", count=len(group.trades))
     if group.are_pairs or all(parted.account for _, parted in group.parted):
@@ -253,7 +262,7 @@ def _differences(group: Group) -> Words:
     )
 
 
-def _amount(value: Decimal, group: Group) -> Words:
+def _amount(value: Decimal, group: BreakGroup) -> Words:
     return _money(value, group.currency if group.field in MONEY else None)
 
 
@@ -264,7 +273,7 @@ def _money(value: Decimal, currency: str | None) -> Words:
     return words("money_JPY" if currency == "JPY" else "money", amount=amount, currency=currency)
 
 
-def next_step(group: Group) -> Words | None:
+def next_step(group: BreakGroup) -> Words | None:
     """Describe what the viewer should do about a break; None if it can only wait."""
     if group.acts is Acts.THEY:
         return None
@@ -275,9 +284,9 @@ def next_step(group: Group) -> Words | None:
     return words(f"{code}_one" if correction else f"{code}_all", name=group.name, correction=correction)
 
 
-def _correction(group: Group) -> Words | None:
+def _correction(group: BreakGroup) -> Words | None:
     """Describe the one message that closes the break; None if it takes several, or is not clear."""
-    found = correction_of(group)
+    found = suggest_correction(group)
     if found is None:
         return None
     *first, last = (

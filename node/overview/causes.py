@@ -13,50 +13,56 @@ from canonical.message import Role
 from canonical.result import Difference, parting
 from node.outbound.explanations import WITHOUT_EXPLANATION, OnError
 from node.overview import break_texts
-from node.overview.facts import OpenTrade, Reader
-from node.overview.grouping import Group, Reasoned, alike, group_of, stated_by
-from node.overview.reasons import REFUSING, Kind, Parted, Reason, fee_in, reason_of
-from node.overview.today import Acts, FigurePair, OpenCause, OpenRow, Words
-from node.overview.wording import join_words, words
+from node.overview.bilingual_text import join_words, words
+from node.overview.break_groups import (
+    BreakGroup,
+    TradeWithReason,
+    build_group,
+    own_value_first,
+    partition_by_reason,
+)
+from node.overview.models import Acts, FigurePair, OpenCause, OpenRow, Words
+from node.overview.open_trade import BreakViewer, OpenTrade
+from node.overview.reasons import REFUSING, BreakReason, FieldMismatch, Kind, classify_break, extract_fee
 
 ROWS_MAX = 50
 KEY_CHARACTERS = 12
 
-SilenceOf = Callable[[str], Words | None]
+TimingLookup = Callable[[str], Words | None]
 
 
-def causes(
+def list_breaks(
     trades: Iterable[OpenTrade],
-    reader: Reader,
+    reader: BreakViewer,
     rows_max: int = ROWS_MAX,
-    silence_of: SilenceOf = lambda _: None,
+    silence_of: TimingLookup = lambda _: None,
 ) -> tuple[OpenCause, ...]:
     """Group open trades into breaks, the most urgent first.
 
-    rows_max: the most rows listed per break. silence_of: see cause_of.
+    rows_max: the most rows listed per break. silence_of: see describe_break.
     """
-    return Causes().of(trades, reader, rows_max, silence_of)
+    return BreakFinder().of(trades, reader, rows_max, silence_of)
 
 
-class Causes:
+class BreakFinder:
     """Finder of breaks that caches them, and recomputes only those that changed. Not thread-safe."""
 
     def __init__(self) -> None:
-        self._asked: tuple[Reader, int] | None = None
-        self._reasons: dict[str, Reasoned] = {}
-        self._causes: dict[Hashable, tuple[list[Reasoned], OpenCause]] = {}
-        self._last: list[Reasoned] = []
+        self._asked: tuple[BreakViewer, int] | None = None
+        self._reasons: dict[str, TradeWithReason] = {}
+        self._causes: dict[Hashable, tuple[list[TradeWithReason], OpenCause]] = {}
+        self._last: list[TradeWithReason] = []
         self._trades: list[OpenTrade] = []
 
     def of(
         self,
         trades: Iterable[OpenTrade],
-        reader: Reader,
+        reader: BreakViewer,
         rows_max: int = ROWS_MAX,
-        silence_of: SilenceOf = lambda _: None,
+        silence_of: TimingLookup = lambda _: None,
         on_error: OnError | None = None,
     ) -> tuple[OpenCause, ...]:
-        """Group open trades into breaks, the most urgent first. on_error: see cause_of."""
+        """Group open trades into breaks, the most urgent first. on_error: see describe_break."""
         if self._asked != (reader, rows_max):
             self._asked = reader, rows_max
             self._reasons, self._causes, self._last, self._trades = {}, {}, [], []
@@ -72,17 +78,23 @@ class Causes:
         return tuple(sorted(found, key=_urgency))
 
     def _found(
-        self, reasoned: Iterable[Reasoned], reader: Reader, rows_max: int, on_error: OnError | None
-    ) -> Iterator[tuple[Hashable, tuple[list[Reasoned], OpenCause]]]:
-        for key, group in alike(reasoned, reader).items():
+        self,
+        reasoned: Iterable[TradeWithReason],
+        reader: BreakViewer,
+        rows_max: int,
+        on_error: OnError | None,
+    ) -> Iterator[tuple[Hashable, tuple[list[TradeWithReason], OpenCause]]]:
+        for key, group in partition_by_reason(reasoned, reader).items():
             known = self._causes.get(key)
             if known is None or known[0] != group:
-                known = group, _cause(group_of(group, reader), rows_max, on_error)
+                known = group, _cause(build_group(group, reader), rows_max, on_error)
             yield key, known
 
-    def _reasoned(self, trade: OpenTrade, reader: Reader) -> Reasoned:
+    def _reasoned(self, trade: OpenTrade, reader: BreakViewer) -> TradeWithReason:
         known = self._reasons.get(trade.id)
-        return known if known is not None and known[0] is trade else (trade, reason_of(trade, reader.role))
+        return (
+            known if known is not None and known[0] is trade else (trade, classify_break(trade, reader.role))
+        )
 
 
 def _urgency(cause: OpenCause) -> tuple[bool, bool, int, bool, Decimal, str]:
@@ -95,10 +107,10 @@ def _urgency(cause: OpenCause) -> tuple[bool, bool, int, bool, Decimal, str]:
     return is_waiting, cause.one_sided, -cause.count, is_shared, worth, cause.key
 
 
-def cause_of(
-    group: Group,
+def describe_break(
+    group: BreakGroup,
     rows_max: int = ROWS_MAX,
-    silence_of: SilenceOf = lambda _: None,
+    silence_of: TimingLookup = lambda _: None,
     on_error: OnError | None = None,
 ) -> OpenCause:
     """Describe a group of trades as a break. silence_of: says when a counterparty (by LEI) usually sends.
@@ -108,9 +120,13 @@ def cause_of(
     return _after_silence(_cause(group, rows_max, on_error), group.reason, silence_of)
 
 
-def _cause(group: Group, rows_max: int, on_error: OnError | None) -> OpenCause:
+def _cause(group: BreakGroup, rows_max: int, on_error: OnError | None) -> OpenCause:
     try:
-        title, text, step = break_texts.title(group), break_texts.extent(group), break_texts.next_step(group)
+        title, text, step = (
+            break_texts.format_title(group),
+            break_texts.describe_extent(group),
+            break_texts.next_step(group),
+        )
     except Exception as error:
         if on_error is None:
             raise
@@ -119,7 +135,7 @@ def _cause(group: Group, rows_max: int, on_error: OnError | None) -> OpenCause:
     places = _places(group)
     worth = group.worth
     return OpenCause(
-        key=key_of(group),
+        key=break_key(group),
         acts=group.acts,
         whose=break_texts.acting_party(group.acts, group.name, group.reason.kind),
         one_sided=group.reason.kind is Kind.ONE_SIDED and group.acts is Acts.YOU,
@@ -133,11 +149,11 @@ def _cause(group: Group, rows_max: int, on_error: OnError | None) -> OpenCause:
         currency=group.currency if worth is not None else None,
         rows=tuple(_row(group.reader, *place) for place in places[:rows_max]),
         more=max(0, len(places) - rows_max),
-        habit=group.is_habit,
+        habit=group.is_recurring,
     )
 
 
-def _after_silence(cause: OpenCause, reason: Reason, silence_of: SilenceOf) -> OpenCause:
+def _after_silence(cause: OpenCause, reason: BreakReason, silence_of: TimingLookup) -> OpenCause:
     """Append the usual sending times of an awaited counterparty to a break's text."""
     is_awaited = reason.kind is Kind.ONE_SIDED and cause.acts is Acts.THEY
     silence = silence_of(cause.counterparty_lei) if is_awaited else None
@@ -146,7 +162,7 @@ def _after_silence(cause: OpenCause, reason: Reason, silence_of: SilenceOf) -> O
     return cause.model_copy(update={"text": join_words("join_clauses", (cause.text, silence))})
 
 
-def key_of(group: Group) -> str:
+def break_key(group: BreakGroup) -> str:
     """Return a stable key for a break, which does not change as trades join or leave it."""
     reason = group.reason
     acts = ",".join(sorted(reason.acts))
@@ -154,7 +170,7 @@ def key_of(group: Group) -> str:
     return f"{reason.kind}-{hashlib.sha256(text.encode()).hexdigest()[:KEY_CHARACTERS]}"
 
 
-def figures_of(trade: OpenTrade, reader: Role) -> Iterator[FigurePair]:
+def list_differing_figures(trade: OpenTrade, reader: Role) -> Iterator[FigurePair]:
     """Yield both sides' values of each mismatched field of a trade, the block's first."""
     every: list[tuple[str | None, Difference]] = [(None, each) for each in parting(trade.block)]
     every += [(fund.account.code, each) for fund in trade.funds for each in parting(fund.differences)]
@@ -169,28 +185,28 @@ def figures_of(trade: OpenTrade, reader: Role) -> Iterator[FigurePair]:
 def _fees_of(account: str | None, fees: Difference, reader: Role) -> Iterator[FigurePair]:
     """The fees that differ, kind by kind."""
     for kind in FeeKind:
-        both = fee_in(fees.broker, kind.value), fee_in(fees.investor, kind.value)
+        both = extract_fee(fees.broker, kind.value), extract_fee(fees.investor, kind.value)
         if both[0] != both[1]:
             name = break_texts.field_name(kind.value)
-            yield _pair(account, Parted(account, fees.field, *both), name, reader)
+            yield _pair(account, FieldMismatch(account, fees.field, *both), name, reader)
 
 
-def _pair(account: str | None, each: Parted | Difference, name: Words, reader: Role) -> FigurePair:
-    yours, theirs = stated_by(each, reader)
+def _pair(account: str | None, each: FieldMismatch | Difference, name: Words, reader: Role) -> FigurePair:
+    yours, theirs = own_value_first(each, reader)
     return FigurePair(account=account, field=each.field, name=name, yours=yours, theirs=theirs)
 
 
-def _places(group: Group) -> Sequence[tuple[OpenTrade, Parted | None]]:
+def _places(group: BreakGroup) -> Sequence[tuple[OpenTrade, FieldMismatch | None]]:
     """Return one item per row: each mismatch, or each trade if nothing is compared."""
     if not group.parted:
         return [(trade, None) for trade in group.trades]
     return group.parted
 
 
-def _row(reader: Reader, trade: OpenTrade, parted: Parted | None) -> OpenRow:
+def _row(reader: BreakViewer, trade: OpenTrade, parted: FieldMismatch | None) -> OpenRow:
     own = trade.references.get(reader.role, ())
     any_of = own or tuple(name for names in trade.references.values() for name in names)
-    yours, theirs = stated_by(parted, reader.role) if parted is not None else (None, None)
+    yours, theirs = own_value_first(parted, reader.role) if parted is not None else (None, None)
     return OpenRow(
         trade=trade.id,
         security=trade.security,

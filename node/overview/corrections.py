@@ -4,15 +4,15 @@ from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 
 from canonical.message import Role
-from node.inspection.trades import corrected_by
-from node.inspection.view import View
+from node.inspection.store_reader import StoreReader
+from node.inspection.trades import find_corrected
 from node.trade_index.trades import IndexedTrade
 
 Deal = Hashable
 """The key that a correction shares with the trade that it corrects."""
 
 
-class Corrections:
+class CorrectionFinder:
     """Caching finder of corrections that were sent as new trades. Not thread-safe."""
 
     def __init__(self) -> None:
@@ -21,7 +21,9 @@ class Corrections:
         self._known: dict[str, tuple[IndexedTrade, tuple[str, ...]]] = {}
         self._found: dict[str, tuple[str, ...]] = {}
 
-    def of(self, view: View, institution: str, listed: Sequence[IndexedTrade]) -> dict[str, tuple[str, ...]]:
+    def of(
+        self, view: StoreReader, institution: str, listed: Sequence[IndexedTrade]
+    ) -> dict[str, tuple[str, ...]]:
         """Map each such trade's id to the earlier messages that it probably corrects."""
         if self._listed is not listed:
             paired = defaultdict[Deal, list[IndexedTrade]](list)
@@ -34,17 +36,17 @@ class Corrections:
                 if len(trade.spoke) == 1 and (deal := _deal(trade)) in paired:
                     before = known.get(trade.id)
                     if before is None or before[0] != trade or deal not in unchanged:
-                        before = trade, corrects(view, institution, trade)
+                        before = trade, find_own_corrected(view, institution, trade)
                     self._known[trade.id] = before
             self._listed, self._paired = listed, paired
             self._found = {name: earlier for name, (_, earlier) in self._known.items() if earlier}
         return self._found
 
 
-def corrects(view: View, institution: str, trade: IndexedTrade) -> tuple[str, ...]:
+def find_own_corrected(view: StoreReader, institution: str, trade: IndexedTrade) -> tuple[str, ...]:
     """Return the institution's earlier messages that its unmatched trade probably corrects."""
     own = Role.BROKER if trade.broker == institution else Role.INVESTOR
-    return corrected_by(view, trade.id) if own in trade.spoke else ()
+    return find_corrected(view, trade.id) if own in trade.spoke else ()
 
 
 def _deal(trade: IndexedTrade) -> Deal:

@@ -11,7 +11,7 @@ from canonical.diagnosis.written import OF_THE_TRADE
 from canonical.diagnosis.written import parting as parting_choices
 from canonical.message import Role
 from canonical.result import Difference, Status, TradeStatus, parting
-from node.overview.facts import OTHER, Held, Lack, OpenTrade
+from node.overview.open_trade import OTHER, MissingInput, OpenTrade, UnreleasedReason
 
 REFUSING = ("affirmation", "response")
 """The fields in which one side rejects the other's figures. The value is its reason."""
@@ -42,7 +42,7 @@ class Kind(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Parted:
+class FieldMismatch:
     """A mismatched field with both sides' values. account: the fund; None for the block."""
 
     account: str | None
@@ -52,7 +52,7 @@ class Parted:
 
 
 @dataclass(frozen=True, slots=True)
-class Reason:
+class BreakReason:
     """The first reason why a trade is open.
 
     acts: the sides that must act; empty if both wait for a third party. by: the side that the reason is
@@ -63,7 +63,7 @@ class Reason:
     kind: Kind
     acts: frozenset[Role]
     cause: Cause | None = None
-    parted: tuple[Parted, ...] = ()
+    parted: tuple[FieldMismatch, ...] = ()
     by: Role | None = None
     says: str = ""
     alike: tuple[str, ...] = ()
@@ -73,16 +73,16 @@ BOTH = frozenset(Role)
 NOBODY: frozenset[Role] = frozenset()
 
 
-def reason_of(trade: OpenTrade, reader: Role) -> Reason:
+def classify_break(trade: OpenTrade, reader: Role) -> BreakReason:
     """Classify why a trade is open. reader: the viewing side, which alone knows its rejections."""
     if trade.held is not None:
-        return Reason(Kind.DISPUTED if trade.held is Held.DISPUTED else Kind.HELD, NOBODY)
+        return BreakReason(Kind.DISPUTED if trade.held is UnreleasedReason.DISPUTED else Kind.HELD, NOBODY)
     if trade.refusal is not None:
         first = next((problem.field for problem in trade.refusal.problems), "")
-        return Reason(Kind.REFUSED, frozenset({reader}), by=reader, alike=(trade.refusal.called, first))
+        return BreakReason(Kind.REFUSED, frozenset({reader}), by=reader, alike=(trade.refusal.called, first))
     if trade.change is not None and not trade.change.refused:
         kind = Kind.CANCEL_ASKED if trade.change.cancels else Kind.AMEND_ASKED
-        return Reason(kind, frozenset({OTHER[trade.change.by]}), by=trade.change.by)
+        return BreakReason(kind, frozenset({OTHER[trade.change.by]}), by=trade.change.by)
     if trade.status is TradeStatus.UNMATCHED:
         return _alone(trade, reader)
     if trade.status is TradeStatus.DISQUALIFIED:
@@ -90,34 +90,36 @@ def reason_of(trade: OpenTrade, reader: Role) -> Reason:
     return _differs(trade) or _pending(trade)
 
 
-def _alone(trade: OpenTrade, reader: Role) -> Reason:
+def _alone(trade: OpenTrade, reader: Role) -> BreakReason:
     """Classify a trade without a counterpart."""
     if trade.partner is not None:
-        parted = tuple(Parted(None, each.field, each.broker, each.investor) for each in trade.partner.apart)
-        return Reason(Kind.NEARLY, BOTH, parted=parted, alike=tuple(each.field for each in parted))
+        parted = tuple(
+            FieldMismatch(None, each.field, each.broker, each.investor) for each in trade.partner.apart
+        )
+        return BreakReason(Kind.NEARLY, BOTH, parted=parted, alike=tuple(each.field for each in parted))
     if trade.candidates:
-        return Reason(Kind.AMBIGUOUS, BOTH)
+        return BreakReason(Kind.AMBIGUOUS, BOTH)
     if trade.corrects:
         return _of(Kind.TWICE, reader)
     if trade.repeats:
         return _of(Kind.AGREED, reader)
     if len(trade.spoke) > 1:
-        return Reason(Kind.HELD, NOBODY)  # both have sent; the result is pending
+        return BreakReason(Kind.HELD, NOBODY)  # both have sent; the result is pending
     (spoke,) = trade.spoke
     return _of(Kind.ONE_SIDED, OTHER[spoke])
 
 
-def _over(trade: OpenTrade) -> Reason:
+def _over(trade: OpenTrade) -> BreakReason:
     sums = tuple(
-        Parted(None, each.field, each.broker, each.investor)
+        FieldMismatch(None, each.field, each.broker, each.investor)
         for each in trade.block
         if each.field == "funds_quantity"
     )
     by = next(iter(trade.over)) if len(trade.over) == 1 else None
-    return Reason(Kind.OVER, trade.over or BOTH, parted=sums, by=by)
+    return BreakReason(Kind.OVER, trade.over or BOTH, parted=sums, by=by)
 
 
-def _differs(trade: OpenTrade) -> Reason | None:
+def _differs(trade: OpenTrade) -> BreakReason | None:
     """The first cause of the differences; None where there are none."""
     found = list(_differences(trade))
     if not found:
@@ -128,12 +130,18 @@ def _differs(trade: OpenTrade) -> Reason | None:
     for cause in trade.diagnosis.causes if trade.diagnosis is not None else ():
         parted = _most_telling(_of_cause(cause, found))
         if parted:
-            return Reason(Kind.DIFFERS, to_act(cause), cause=cause, parted=parted, alike=alike_of(cause))
+            return BreakReason(
+                Kind.DIFFERS,
+                responsible_sides(cause),
+                cause=cause,
+                parted=parted,
+                alike=cause_signature(cause),
+            )
     first = found[0][1].field
     parted = _most_telling(
-        Parted(a, first, each.broker, each.investor) for a, each in found if each.field == first
+        FieldMismatch(a, first, each.broker, each.investor) for a, each in found if each.field == first
     )
-    return Reason(Kind.DIFFERS, _calculated(found[0][1]), parted=parted, alike=(first,))
+    return BreakReason(Kind.DIFFERS, _calculated(found[0][1]), parted=parted, alike=(first,))
 
 
 def _differences(trade: OpenTrade) -> Iterator[tuple[str | None, Difference]]:
@@ -142,29 +150,32 @@ def _differences(trade: OpenTrade) -> Iterator[tuple[str | None, Difference]]:
         yield from ((fund.account.code, each) for each in parting(fund.differences))
 
 
-def _rejected(account: str | None, difference: Difference) -> Reason:
+def _rejected(account: str | None, difference: Difference) -> BreakReason:
     """The side whose figures are refused must act; where the trust bank refuses, both sides agree on them."""
     by = Role.BROKER if difference.field == "response" and account is not None else Role.INVESTOR
     says = difference.broker or difference.investor
-    parted = (Parted(account, difference.field, difference.broker, difference.investor),)
+    parted = (FieldMismatch(account, difference.field, difference.broker, difference.investor),)
     if difference.refused_by is not None:
-        return Reason(Kind.REJECTED, BOTH, parted=parted, says=says, alike=(says, "trust bank"))
+        return BreakReason(Kind.REJECTED, BOTH, parted=parted, says=says, alike=(says, "trust bank"))
     acts = frozenset({OTHER[by]})
-    return Reason(Kind.REJECTED, acts, parted=parted, by=by, says=says, alike=(says, by.value))
+    return BreakReason(Kind.REJECTED, acts, parted=parted, by=by, says=says, alike=(says, by.value))
 
 
-def _of_cause(cause: Cause, found: list[tuple[str | None, Difference]]) -> Iterator[Parted]:
+def _of_cause(cause: Cause, found: list[tuple[str | None, Difference]]) -> Iterator[FieldMismatch]:
     """The differences that a cause explains."""
     for account, each in found:
         is_its = cause.block if account is None else account in cause.accounts
         if each.field == cause.field and is_its:
             values = (each.broker, each.investor)
             if cause.fee is not None:
-                values = (fee_in(each.broker, cause.fee.value), fee_in(each.investor, cause.fee.value))
-            yield Parted(account, each.field, *values)
+                values = (
+                    extract_fee(each.broker, cause.fee.value),
+                    extract_fee(each.investor, cause.fee.value),
+                )
+            yield FieldMismatch(account, each.field, *values)
 
 
-def _most_telling(found: Iterable[Parted]) -> tuple[Parted, ...]:
+def _most_telling(found: Iterable[FieldMismatch]) -> tuple[FieldMismatch, ...]:
     """Prefer fund mismatches to the block's, unless the field belongs to the whole trade."""
     every = tuple(found)
     of_block = tuple(each for each in every if each.account is None)
@@ -174,12 +185,12 @@ def _most_telling(found: Iterable[Parted]) -> tuple[Parted, ...]:
     return every
 
 
-def fee_in(fees: str, kind: str) -> str:
+def extract_fee(fees: str, kind: str) -> str:
     """Return the amount of one kind of fee from a text like "exchange 120, stamp 200", or "0"."""
     return dict(part.split(" ", 1) for part in fees.split(", ") if part).get(kind, "0")
 
 
-def to_act(cause: Cause) -> frozenset[Role]:
+def responsible_sides(cause: Cause) -> frozenset[Role]:
     """Return the side whose figure departs from the agreed rules or is unexplained; else both."""
     wrong = [is_wrong(cause, view) for view in (cause.broker, cause.investor)]
     if cause.kind not in (CauseKind.EXPLAINED, CauseKind.UNEXPLAINED) or wrong[0] is wrong[1]:
@@ -198,7 +209,7 @@ def _calculated(difference: Difference) -> frozenset[Role]:
     return BOTH if spoken_for is None else frozenset({OTHER[spoken_for]})
 
 
-def alike_of(cause: Cause) -> tuple[str, ...]:
+def cause_signature(cause: Cause) -> tuple[str, ...]:
     """Return a key shared by trades that mismatch for the same reason: both sides' methods or values."""
     said: tuple[str, ...] = ()
     if cause.kind is CauseKind.STATED:
@@ -215,35 +226,35 @@ def _way(cause: Cause, view: CauseView) -> str:
     return " ".join(f"{choice.aspect}={choice.value}" for choice in parting_choices(cause, view))
 
 
-def _pending(trade: OpenTrade) -> Reason:
+def _pending(trade: OpenTrade) -> BreakReason:
     """Classify a trade without mismatches."""
     if trade.awaits is not None or any(fund.awaits is not None for fund in trade.funds):
-        return Reason(Kind.TRUST_BANK, NOBODY)
-    if Lack.SPLIT in trade.lacks:
+        return BreakReason(Kind.TRUST_BANK, NOBODY)
+    if MissingInput.SPLIT in trade.lacks:
         return _of(Kind.SPLIT, Role.INVESTOR)
-    if Lack.FIGURES in trade.lacks:
+    if MissingInput.FIGURES in trade.lacks:
         return _of(Kind.FIGURES, Role.BROKER)
     if trade.unaffirmed is not None:
         return _unaffirmed(trade, trade.unaffirmed)
-    if Lack.WORD in trade.lacks:
+    if MissingInput.WORD in trade.lacks:
         return _of(Kind.WORD, Role.INVESTOR)
-    if Lack.OWN in trade.lacks:
+    if MissingInput.OWN in trade.lacks:
         return _of(Kind.OWN, Role.INVESTOR)
-    return Reason(Kind.HELD, NOBODY)
+    return BreakReason(Kind.HELD, NOBODY)
 
 
-def _of(kind: Kind, by: Role) -> Reason:
+def _of(kind: Kind, by: Role) -> BreakReason:
     """Return the reason for a trade that awaits a message from one side."""
-    return Reason(kind, frozenset({by}), by=by)
+    return BreakReason(kind, frozenset({by}), by=by)
 
 
-def _unaffirmed(trade: OpenTrade, diagnosis: Diagnosis) -> Reason:
+def _unaffirmed(trade: OpenTrade, diagnosis: Diagnosis) -> BreakReason:
     """The rules would affirm, and come to other figures: the broker corrects, or the investor agrees."""
     open_funds = (fund for fund in trade.funds if fund.status is not Status.MATCHED)
     found = [(fund.account.code, each) for fund in open_funds for each in parting(fund.unaffirmed)]
     for cause in diagnosis.causes:
         parted = tuple(_of_cause(cause, list(found)))
         if parted:
-            alike = alike_of(cause)
-            return Reason(Kind.UNAFFIRMED, BOTH, by=Role.BROKER, cause=cause, parted=parted, alike=alike)
-    return Reason(Kind.UNAFFIRMED, BOTH, by=Role.BROKER)
+            alike = cause_signature(cause)
+            return BreakReason(Kind.UNAFFIRMED, BOTH, by=Role.BROKER, cause=cause, parted=parted, alike=alike)
+    return BreakReason(Kind.UNAFFIRMED, BOTH, by=Role.BROKER)

@@ -13,11 +13,11 @@ from canonical.settlement.reason_words import (
 )
 from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import knows_best
-from node.overview.failing_words import Said, describe_detail, describe_fail
-from node.overview.today import Acts
-from node.overview.wording import words
+from node.overview.bilingual_text import words
+from node.overview.fail_texts import FailText, describe_detail, describe_fail
+from node.overview.models import Acts
+from node.settlement.fund_status import FundSettlementStatus
 from node.settlement.holds import HoldReason
-from node.settlement.shown import Settling
 
 
 class SettlementException(NamedTuple):
@@ -25,10 +25,12 @@ class SettlementException(NamedTuple):
 
     field: str | None
     acts: Acts
-    said: Said
+    said: FailText
 
 
-def list_exceptions(fund: Settling, reader: Role, counterparty: str) -> Iterator[SettlementException]:
+def list_exceptions(
+    fund: FundSettlementStatus, reader: Role, counterparty: str
+) -> Iterator[SettlementException]:
     """Yield a fund's differing confirmations, contradicting answers, the network's refusals and its hold."""
     yield from map(_differing, fund.discrepancies)
     if fund.state is State.REVERSED:

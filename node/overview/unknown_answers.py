@@ -6,13 +6,13 @@ from datetime import date, datetime, time, timedelta
 from zoneinfo import ZoneInfo
 
 from canonical.problems import Problem, Rule
-from node.inspection.view import View
-from node.overview.failing import key_of
-from node.overview.failing_words import describe_fail
-from node.overview.today import Acts, OpenCause
-from node.overview.wording import words
-from node.register.ledger_time import moment
-from node.store.store import each
+from node.inspection.store_reader import StoreReader
+from node.overview.bilingual_text import words
+from node.overview.fail_texts import describe_fail
+from node.overview.models import Acts, OpenCause
+from node.overview.settlement_fails import fail_key
+from node.register.ledger_time import from_microseconds
+from node.store.store import fetch_all
 
 ANSWERS_MAX = 20
 
@@ -22,7 +22,7 @@ _REFUSED = """
 """
 
 
-def unknown_answers(view: View, institution: str, day: date) -> Iterator[OpenCause]:
+def list_unknown_answers(view: StoreReader, institution: str, day: date) -> Iterator[OpenCause]:
     """Yield a break for each of a day's custodian answers with an unknown reference, latest first."""
     zone = ZoneInfo(view.network.time_zone)
     begins, ends = (
@@ -31,17 +31,21 @@ def unknown_answers(view: View, institution: str, day: date) -> Iterator[OpenCau
     clients = [
         one.name for one in view.settings.clients if one.instructions and one.institution == institution
     ]
-    rows = each(view.connection, _REFUSED, begins, ends, json.dumps(clients), ANSWERS_MAX) if clients else ()
+    rows = (
+        fetch_all(view.connection, _REFUSED, begins, ends, json.dumps(clients), ANSWERS_MAX)
+        if clients
+        else ()
+    )
     for client, problems, at in rows:
         for problem in map(Problem.model_validate, json.loads(problems)):
             if problem.rule is Rule.UNKNOWN_REFERENCE:
-                yield _cause(client, institution, problem.value, moment(at).astimezone(zone))
+                yield _cause(client, institution, problem.value, from_microseconds(at).astimezone(zone))
 
 
 def _cause(client: str, institution: str, about: str, came: datetime) -> OpenCause:
     said = describe_fail("fail_unknown", reference=about, custodian=client)
     return OpenCause(
-        key=key_of(client, said),
+        key=fail_key(client, said),
         acts=Acts.YOU,
         whose=words("party_you"),
         one_sided=False,

@@ -11,20 +11,20 @@ from http import HTTPStatus
 from typing import Final
 from urllib.parse import urlencode
 
-from adapters.links.http.call import Call, Reply, Route, asked_in
-from node.acts.offered import offered
-from node.acts.offers import Offer
-from node.base.printed import PrintedModel
-from node.clients.reading_rights import Right, Rights
-from node.desk.topic import Answer, Told
-from node.inspection.view import View as Store
-from node.overview.telling import today
-from node.overview.today import OpenCause, OpenRow, Words
-from node.page.acts_view import figures_of_offers, whole_of
-from node.page.asking import Asking
-from node.page.guard import Form, Guard
-from node.page.sources import Sources
-from node.page.views import Reader, Shown, View
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, parse_query
+from node.acts.available_actions import find_available_actions
+from node.acts.offers import TradeAction
+from node.base.output_model import OutputModel
+from node.clients.permissions import AccessRights, Permission
+from node.desk.protocol import ActionResponse, ActionStatus
+from node.inspection.store_reader import StoreReader
+from node.overview.day_summary import summarize_day
+from node.overview.models import OpenCause, OpenRow, Words
+from node.page.access import Form, PageAccess
+from node.page.actions_view import list_block_values, tabulate_actions
+from node.page.node_client import ActionClient
+from node.page.sources import PageData
+from node.page.views import PageView, Viewer, ViewResult
 from node.setup.page_settings import Act
 from node.trade_index.index import TradeIndex
 
@@ -35,7 +35,7 @@ FORM_BYTES_MAX: Final = 128 * 1024
 _ACCEPTING: Final = (Act.ACCEPT, Act.AFFIRM, Act.CONFIRM)
 
 
-class Asked(PrintedModel):
+class AcceptQuery(OutputModel):
     """The bulk-accept screen's URL parameters.
 
     done, waiting, changed: the result of the last click; changed has comma-separated trade ids.
@@ -50,11 +50,11 @@ class Asked(PrintedModel):
 
 
 @dataclass(frozen=True, slots=True)
-class Acceptable:
-    """A trade on the bulk-accept screen, with its action and resulting figures as in ActShown."""
+class AcceptableTrade:
+    """A trade on the bulk-accept screen, with its action and resulting figures as in ActionButton."""
 
     row: OpenRow
-    offer: Offer
+    offer: TradeAction
     whole: tuple[tuple[Words, str], ...]
     lines: tuple[tuple[str, ...], ...]
 
@@ -68,7 +68,7 @@ class AcceptPage:
 
     cause: OpenCause | None
     columns: tuple[Words, ...]
-    trades: tuple[Acceptable, ...]
+    trades: tuple[AcceptableTrade, ...]
     left: tuple[OpenRow, ...]
     more: int = 0
 
@@ -78,44 +78,44 @@ class AcceptPage:
         return "_".join(f"{one.row.trade}.{one.offer.name}" for one in self.trades)
 
 
-def link(cause: str, day: date) -> str:
+def accept_url(cause: str, day: date) -> str:
     """Return the URL of the bulk-accept screen for one kind of break and one day."""
     return f"{PATH}?{urlencode({'cause': cause, 'day': day})}"
 
 
-def views(sources: Sources) -> tuple[View, ...]:
+def views(sources: PageData) -> tuple[PageView, ...]:
     """Return the view of the bulk-accept screen."""
-    return (View(PATH, Right.ACT, partial(_accept, sources)),)
+    return (PageView(PATH, Permission.ACT, partial(_accept, sources)),)
 
 
-def routes(guard: Guard, asking: Asking | None) -> tuple[Route, ...]:
+def routes(guard: PageAccess, asking: ActionClient | None) -> tuple[Route, ...]:
     """Return the POST route of the bulk-accept button."""
-    return (guard.act(PATH, Right.ACT, partial(_act, asking), FORM_BYTES_MAX),)
+    return (guard.act(PATH, Permission.ACT, partial(_act, asking), FORM_BYTES_MAX),)
 
 
-async def _accept(sources: Sources, call: Call, reader: Reader) -> Shown:
-    asked, at = asked_in(call, Asked), sources.now()
+async def _accept(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
+    asked, at = parse_query(call, AcceptQuery), sources.now()
 
-    def question(store: Store, index: TradeIndex) -> AcceptPage:
-        found = today(store, index, reader.rights.institution, asked.day, at, rows_max=TRADES_MAX * 4)
+    def question(store: StoreReader, index: TradeIndex) -> AcceptPage:
+        found = summarize_day(store, index, reader.rights.institution, asked.day, at, rows_max=TRADES_MAX * 4)
         cause = next((one for one in found.causes if one.key == asked.cause), None)
         return _page(store, reader.rights, cause)
 
     changed = tuple(filter(None, asked.changed.split(",")))[:CHANGED_MAX]
-    told = asked.told if asked.told in set(Told) else ""
+    told = asked.told if asked.told in set(ActionStatus) else ""
     values = {"page": await sources.ask(question), "asked": asked, "changed": changed, "told_of": told}
-    return Shown("accept.html", values)
+    return ViewResult("accept.html", values)
 
 
-def _page(store: Store, rights: Rights, cause: OpenCause | None) -> AcceptPage:
-    found, left = list[tuple[OpenRow, Offer]](), list[OpenRow]()
+def _page(store: StoreReader, rights: AccessRights, cause: OpenCause | None) -> AcceptPage:
+    found, left = list[tuple[OpenRow, TradeAction]](), list[OpenRow]()
     rows = {row.trade: row for row in reversed(cause.rows)} if cause is not None else {}
     looked_at = 0
     for row in reversed(rows.values()):
         if len(found) + len(left) == TRADES_MAX:
             break
         looked_at += 1
-        now = offered(store, rights, row.trade)
+        now = find_available_actions(store, rights, row.trade)
         if now.is_under_way:  # as all are that were accepted a moment ago
             continue
         offer = next((one for one in now.offers if one.act in _ACCEPTING), None)
@@ -123,19 +123,19 @@ def _page(store: Store, rights: Rights, cause: OpenCause | None) -> AcceptPage:
             left.append(row)
         else:
             found.append((row, offer))
-    columns, lines = figures_of_offers([offer for _, offer in found])
+    columns, lines = tabulate_actions([offer for _, offer in found])
     trades = (
-        Acceptable(row, offer, tuple(whole_of(offer)), of)
+        AcceptableTrade(row, offer, tuple(list_block_values(offer)), of)
         for (row, offer), of in zip(found, lines, strict=True)
     )
     more = (cause.count if cause is not None and cause.more else len(rows)) - looked_at
     return AcceptPage(cause, columns, tuple(trades), tuple(left), more)
 
 
-async def _act(asking: Asking | None, call: Call, reader: Reader, form: Form) -> Reply:
+async def _act(asking: ActionClient | None, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
     """Accept the trades, and redirect to those that remain."""
     del call
-    told, more = Answer(Told.LATER)
+    told, more = ActionResponse(ActionStatus.LATER)
     if asking is not None:
         told, more = await asking.ask(reader.person.name, "act on many", {"acts": dict(_chosen(form))})
     values = {
@@ -147,7 +147,7 @@ async def _act(asking: Asking | None, call: Call, reader: Reader, form: Form) ->
         "changed": ",".join(more.get("changed", ())[:CHANGED_MAX]),
     }
     place = f"{PATH}?{urlencode({name: value for name, value in values.items() if value})}"
-    return Reply(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
 
 
 def _chosen(form: Form) -> Iterator[tuple[str, str]]:

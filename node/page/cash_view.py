@@ -9,28 +9,28 @@ from functools import partial
 from itertools import groupby
 from zoneinfo import ZoneInfo
 
-from adapters.links.http.call import Call, Reply, asked_in
+from adapters.links.http.call import HttpRequest, HttpResponse, parse_query
 from canonical.amounts import difference, total
-from node.api.asked import Day
-from node.base.printed import PrintedModel
-from node.clients.reading_rights import Right, Rights
-from node.inspection.view import View as Store
-from node.page.export import Rows, exported, text
-from node.page.showing import sayings
-from node.page.sources import Sources
-from node.page.trade_lists import lines, until_whole
-from node.page.trades_view import open_trades
-from node.page.views import Reader, Shown, View
-from node.trade_index.asked import Search
-from node.trade_index.cash import CashLine, DateRange, Sums
+from node.api.parameters import Day
+from node.base.output_model import OutputModel
+from node.clients.permissions import AccessRights, Permission
+from node.inspection.store_reader import StoreReader
+from node.page.export import Rows, csv_response, text
+from node.page.showing import get_translator
+from node.page.sources import PageData
+from node.page.trade_lists import search_trade_lines, wait_for_full_index
+from node.page.trades_view import open_trades_url
+from node.page.views import PageView, Viewer, ViewResult
+from node.trade_index.cash import CashLine, CashTotals, DateRange
 from node.trade_index.index import TradeIndex
+from node.trade_index.search_query import SearchQuery
 
 DAYS_AHEAD = 30
 LATEST = 20  # trades, most of which settle on the day that people ask for
 SECONDS_MAX = 0.5  # for the index to catch up
 
 
-class Asked(PrintedModel):
+class CashQuery(OutputModel):
     """The cash screen's URL parameters. day: the settlement date; by default the latest trades'."""
 
     day: Day | None = None
@@ -45,19 +45,19 @@ class FundCash:
 
     account: str
     investor: str
-    agreed: Sums
-    open: Sums
-    theirs: Sums
-    instructed: Sums
-    settled: Sums
+    agreed: CashTotals
+    open: CashTotals
+    theirs: CashTotals
+    instructed: CashTotals
+    settled: CashTotals
 
     @property
-    def untold(self) -> Sums:
+    def uninstructed(self) -> CashTotals:
         """The agreed totals that have not been instructed to a custodian."""
         return self.agreed - self.instructed - self.settled
 
     @property
-    def whole(self) -> Sums:
+    def whole(self) -> CashTotals:
         """The totals of agreed and open trades together."""
         return self.agreed + self.open
 
@@ -82,32 +82,32 @@ class DayCash:
     is_held: bool = False
 
     @property
-    def agreed(self) -> Sums:
+    def agreed(self) -> CashTotals:
         """The totals of the agreed trades."""
         return _sum(fund.agreed for fund in self.funds)
 
     @property
-    def open(self) -> Sums:
+    def open(self) -> CashTotals:
         """The totals of the trades that are not yet agreed."""
         return _sum(fund.open for fund in self.funds)
 
     @property
-    def instructed(self) -> Sums:
+    def instructed(self) -> CashTotals:
         """The totals that are instructed to custodians and not yet settled."""
         return _sum(fund.instructed for fund in self.funds)
 
     @property
-    def settled(self) -> Sums:
+    def settled(self) -> CashTotals:
         """The totals of the settled trades."""
         return _sum(fund.settled for fund in self.funds)
 
     @property
-    def untold(self) -> Sums:
+    def uninstructed(self) -> CashTotals:
         """The agreed totals that have not been instructed to a custodian."""
-        return _sum(fund.untold for fund in self.funds)
+        return _sum(fund.uninstructed for fund in self.funds)
 
     @property
-    def whole(self) -> Sums:
+    def whole(self) -> CashTotals:
         """The totals of agreed and open trades together."""
         return self.agreed + self.open
 
@@ -161,11 +161,11 @@ class CashPage:
         return frozenset(name for name in names if not any(one[name] for one in told))
 
 
-def views(sources: Sources) -> tuple[View, ...]:
+def views(sources: PageData) -> tuple[PageView, ...]:
     """Return the views of the cash screen and its CSV export."""
     return (
-        View("/cash", Right.CASH, partial(_cash, sources), tab="cash"),
-        View("/cash.csv", Right.CASH, partial(_file, sources)),
+        PageView("/cash", Permission.CASH, partial(_cash, sources), tab="cash"),
+        PageView("/cash.csv", Permission.CASH, partial(_file, sources)),
     )
 
 
@@ -173,30 +173,32 @@ def _amounts(of: FundCash | DayCash) -> dict[str, Decimal]:
     return {
         "cash_paid": of.settled.pays,
         "cash_pays_instructed": of.instructed.pays,
-        "cash_pays": of.untold.pays,
+        "cash_pays": of.uninstructed.pays,
         "cash_pays_open": of.open.pays,
         "cash_received": of.settled.receives,
         "cash_receives_instructed": of.instructed.receives,
-        "cash_receives": of.untold.receives,
+        "cash_receives": of.uninstructed.receives,
         "cash_receives_open": of.open.receives,
         "cash_net": of.whole.net,
         "cash_change": of.may_change,
     }
 
 
-def _sum(sums: Iterable[Sums]) -> Sums:
-    return sum(sums, Sums())
+def _sum(sums: Iterable[CashTotals]) -> CashTotals:
+    return sum(sums, CashTotals())
 
 
-async def _cash(sources: Sources, call: Call, reader: Reader) -> Shown:
-    asked, rights = asked_in(call, Asked), reader.rights
-    question = partial(cash_page, rights, asked.day, sources.now())
+async def _cash(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
+    asked, rights = parse_query(call, CashQuery), reader.rights
+    question = partial(build_cash_page, rights, asked.day, sources.now())
     whose = rights.institution, rights.client if rights.hears is not None else ""
-    found = await sources.ask_together(("cash", *whose, asked.day), question)
-    return Shown("cash.html", {"page": found, "open_trades": open_trades})
+    found = await sources.query_cached(("cash", *whose, asked.day), question)
+    return ViewResult("cash.html", {"page": found, "open_trades": open_trades_url})
 
 
-def cash_page(rights: Rights, day: date | None, at: datetime, store: Store, index: TradeIndex) -> CashPage:
+def build_cash_page(
+    rights: AccessRights, day: date | None, at: datetime, store: StoreReader, index: TradeIndex
+) -> CashPage:
     """Build an institution's cash screen: one day in detail, and the coming days in summary."""
     filled = index.catch_up(store, SECONDS_MAX)
     now = at.astimezone(ZoneInfo(store.network.time_zone))
@@ -218,22 +220,22 @@ def cash_page(rights: Rights, day: date | None, at: datetime, store: Store, inde
     )
 
 
-def _day_of_latest(rights: Rights, today: date, store: Store, index: TradeIndex) -> date | None:
+def _day_of_latest(rights: AccessRights, today: date, store: StoreReader, index: TradeIndex) -> date | None:
     """Return the settlement date of most of the latest trades."""
-    asked = Search(limit=LATEST)
+    asked = SearchQuery(limit=LATEST)
     if rights.hears is None:
         latest = index.latest_day(rights.institution, today)
         if latest is None:
             return None
         asked = replace(asked, traded=DateRange(latest, latest))
-    days = Counter(line.settlement_date for line in lines(rights, asked, store, index).lines)
+    days = Counter(line.settlement_date for line in search_trade_lines(rights, asked, store, index).lines)
     return next((day for day, _ in days.most_common(1)), None)
 
 
-def _by_day(store: Store, rights: Rights, index: TradeIndex, days: DateRange) -> list[DayCash]:
+def _by_day(store: StoreReader, rights: AccessRights, index: TradeIndex, days: DateRange) -> list[DayCash]:
     found: Iterable[CashLine]
     if rights.hears is None:
-        found = index.cash_counted_once(store, rights.institution, days)
+        found = index.deduplicated_cash(store, rights.institution, days)
     else:
         found = _agreed(index.cash(rights.institution, days, funds=rights.hears.funds or None))
     ordered = sorted(found, key=lambda line: (line.settlement_date, line.currency, line.account.code))
@@ -255,25 +257,25 @@ def _agreed(every: Iterable[CashLine]) -> Iterator[CashLine]:
     for line in every:
         if line.agreed.trades:
             yield CashLine(
-                line.settlement_date, line.investor, line.account, line.currency, line.agreed, Sums()
+                line.settlement_date, line.investor, line.account, line.currency, line.agreed, CashTotals()
             )
 
 
-def _fund(store: Store, institution: str, line: CashLine) -> FundCash:
+def _fund(store: StoreReader, institution: str, line: CashLine) -> FundCash:
     investor = store.name_of(line.investor) if line.investor != institution else ""
     sums = (line.agreed, line.open, line.theirs, line.instructed, line.settled)
     return FundCash(line.account.code, investor, *sums)
 
 
-async def _file(sources: Sources, call: Call, reader: Reader) -> Reply:
-    asked = asked_in(call, Asked)
-    header = sayings(reader.language).texts["cash_columns"].split("|")
-    return exported("cash", header, _rows(sources, reader.rights, asked.day))
+async def _file(sources: PageData, call: HttpRequest, reader: Viewer) -> HttpResponse:
+    asked = parse_query(call, CashQuery)
+    header = get_translator(reader.language).texts["cash_columns"].split("|")
+    return csv_response("cash", header, _rows(sources, reader.rights, asked.day))
 
 
-async def _rows(sources: Sources, rights: Rights, day: date | None) -> AsyncIterator[Rows]:
-    await until_whole(sources)
-    page = await sources.ask(partial(cash_page, rights, day, sources.now()))
+async def _rows(sources: PageData, rights: AccessRights, day: date | None) -> AsyncIterator[Rows]:
+    await wait_for_full_index(sources)
+    page = await sources.ask(partial(build_cash_page, rights, day, sources.now()))
     for one in page.shown:
         yield [_row(one, fund) for fund in one.funds]
 

@@ -7,35 +7,41 @@ from typing import Final
 
 import structlog
 
-from adapters.crash_report import place_of
-from node.base.worker_process import ended, started
-from node.desk.desk import Desk
-from node.desk.topic import REQUEST_BYTES_MAX, Answer, Answered, Asked, Told
+from adapters.crash_report import error_location
+from node.base.worker_process import start_process, stop_process
+from node.desk.dispatcher import ActionDispatcher
+from node.desk.protocol import (
+    REQUEST_BYTES_MAX,
+    ActionRequest,
+    ActionResponse,
+    ActionStatus,
+    ResponseEnvelope,
+)
 from node.network.network_file import Network
-from node.people.checks import page_faults
+from node.people.checks import find_page_problems
 from node.setup.settings import NodeSettings
 from node.store.internal_errors import report_request_error
 
 RESTART_SECONDS_MAX = 10.0
-_PROGRAM: Final = "node.page.serving"
+_PROGRAM: Final = "node.page.server"
 
 log = structlog.get_logger(__name__)
 
 
-class PageChild:
+class PageSupervisor:
     """Keeps the page's process running, and passes its users' requests to `desk`."""
 
     def __init__(self, settings: NodeSettings, network: Network) -> None:
         self._settings = settings
         self._network = network
-        self.desk = Desk(settings, network)
+        self.desk = ActionDispatcher(settings, network)
         self._process: asyncio.subprocess.Process | None = None
         self._requests: set[asyncio.Task[None]] = set()
 
-    def take_over(self, settings: NodeSettings) -> None:
+    def apply_settings(self, settings: NodeSettings) -> None:
         """Use these settings from now on, in the page's process too."""
         self._settings = settings
-        self.desk.take_over(settings)
+        self.desk.apply_settings(settings)
         if self._process is not None and self._process.stdin is not None:
             self._process.stdin.write(pickle.dumps(settings))
 
@@ -51,7 +57,7 @@ class PageChild:
     async def _keep_serving(self) -> None:
         loop, pause = asyncio.get_running_loop(), 0.1
         while self._settings.page is not None:
-            if faults := await asyncio.to_thread(list, page_faults(self._settings.page)):
+            if faults := await asyncio.to_thread(list, find_page_problems(self._settings.page)):
                 log.error(
                     "the page cannot be served",
                     reason="; ".join(faults),
@@ -66,7 +72,7 @@ class PageChild:
             await asyncio.sleep(pause)
 
     async def _serve(self) -> int | None:
-        self._process = process = await started(_PROGRAM, REQUEST_BYTES_MAX)
+        self._process = process = await start_process(_PROGRAM, REQUEST_BYTES_MAX)
         assert process.stdin is not None
         try:
             with suppress(ConnectionError):
@@ -76,7 +82,7 @@ class PageChild:
             return await process.wait()
         finally:
             self._process = None
-            await ended(process)
+            await stop_process(process)
 
     async def _hear(self, process: asyncio.subprocess.Process) -> None:
         """Answer each request in a task of its own, until the process ends. A bad line is skipped."""
@@ -85,7 +91,7 @@ class PageChild:
             try:
                 if not (line := await process.stdout.readline()):
                     return
-                asked = Asked.model_validate_json(line)
+                asked = ActionRequest.model_validate_json(line)
             except ValueError as error:
                 log.error("the page's process asks for nothing known", error=type(error).__name__)  # noqa: TRY400 - its text quotes the question
                 continue
@@ -93,16 +99,16 @@ class PageChild:
             self._requests.add(task)
             task.add_done_callback(self._requests.discard)
 
-    async def _reply(self, process: asyncio.subprocess.Process, asked: Asked) -> None:
+    async def _reply(self, process: asyncio.subprocess.Process, asked: ActionRequest) -> None:
         assert process.stdin is not None
         told, more = await self._answer(asked)
         if not process.stdin.is_closing():
-            process.stdin.write(pickle.dumps(Answered(asked.number, told, dict(more))))
+            process.stdin.write(pickle.dumps(ResponseEnvelope(asked.number, told, dict(more))))
 
-    async def _answer(self, asked: Asked) -> Answer:
+    async def _answer(self, asked: ActionRequest) -> ActionResponse:
         try:
             return await self.desk.answer(asked)
         except Exception as error:  # noqa: BLE001 - whatever it is, the node goes on
-            log.error("an act on the page failed", error=type(error).__name__, where=place_of(error))  # noqa: TRY400 - its text may quote the store
+            log.error("an act on the page failed", error=type(error).__name__, where=error_location(error))  # noqa: TRY400 - its text may quote the store
             report_request_error(self._settings.data_folder, "an action on the page", error)
-            return Answer(Told.LATER)
+            return ActionResponse(ActionStatus.LATER)

@@ -9,28 +9,30 @@ from functools import partial
 from http import HTTPStatus
 from urllib.parse import quote
 
-from adapters.links.http.call import Call, Reply, Route, refused
-from node.clients.reading_rights import Right
-from node.desk.topic import Told
-from node.inspection.view import View as Store
-from node.page.acts_view import acts_of
-from node.page.asking import Asking
-from node.page.guard import TOKEN, Form, Guard
-from node.page.sources import Sources
-from node.page.trade_view import TradePage, page_shown, trade_page
-from node.page.views import Reader, Shown
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, http_error
+from node.clients.permissions import Permission
+from node.desk.protocol import ActionStatus
+from node.inspection.store_reader import StoreReader
+from node.page.access import TOKEN, Form, PageAccess
+from node.page.actions_view import build_action_panel
+from node.page.node_client import ActionClient
+from node.page.sources import PageData
+from node.page.trade_view import TradeScreen, build_trade_page, show_trade_page
+from node.page.views import Viewer, ViewResult
 from node.trade_index.index import TradeIndex
 
 FORM_BYTES_MAX = 256 * 1024
 SEEN, SEEN_DIGITS_MAX = "seen", 18
 
-Framed = Callable[[Shown, Call, Reader], Reply]
+Framed = Callable[[ViewResult, HttpRequest, Viewer], HttpResponse]
 
 
-def routes(guard: Guard, asking: Asking | None, sources: Sources, framed: Framed) -> tuple[Route, ...]:
+def routes(
+    guard: PageAccess, asking: ActionClient | None, sources: PageData, framed: Framed
+) -> tuple[Route, ...]:
     """Return the POST routes that validate and submit the correction form."""
     view = _Correcting(asking, sources, framed)
-    act = partial(guard.act, right=Right.ACT, bytes_max=FORM_BYTES_MAX)
+    act = partial(guard.act, right=Permission.ACT, bytes_max=FORM_BYTES_MAX)
     return (
         act("/trades/{name}", handler=view.send),
         act("/trades/{name}/check", handler=view.check),
@@ -39,14 +41,14 @@ def routes(guard: Guard, asking: Asking | None, sources: Sources, framed: Framed
 
 @dataclass(frozen=True, slots=True)
 class _Correcting:
-    asking: Asking | None
-    sources: Sources
+    asking: ActionClient | None
+    sources: PageData
     framed: Framed
 
-    async def send(self, call: Call, reader: Reader, form: Form) -> Reply:
+    async def send(self, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
         """Send the correction, and show the trade again, with the edits unless they were sent."""
         found = await self._typed(call, reader, form)
-        own, told = found.acts.own, Told.LATER.value
+        own, told = found.acts.own, ActionStatus.LATER.value
         if own.is_wrong:
             told = "wrong"
         elif own.offer is None and found.acts.seen == _seen(form):
@@ -55,28 +57,30 @@ class _Correcting:
             what = {"trade": found.trade.trade, "seen": _seen(form), "figures": _figures(form)}
             answer = await self.asking.ask(reader.person.name, "correct", what)
             told = "too_large" if answer.more.get("too_large") else answer.told
-        if told == Told.DONE:
+        if told == ActionStatus.DONE:
             place = f"/trades/{quote(found.trade.trade, safe='')}?told={told}"
-            return Reply(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
-        return self.framed(page_shown(found, acted=told, is_typed=True), call, reader)
+            return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+        return self.framed(show_trade_page(found, acted=told, is_typed=True), call, reader)
 
-    async def check(self, call: Call, reader: Reader, form: Form) -> Reply:
+    async def check(self, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
         """Render the form with its errors and the predicted result."""
         found = await self._typed(call, reader, form)
-        return self.framed(Shown("correct.html", {"page": found, "is_typed": True}), call, reader)
+        return self.framed(ViewResult("correct.html", {"page": found, "is_typed": True}), call, reader)
 
-    async def _typed(self, call: Call, reader: Reader, form: Form) -> TradePage:
+    async def _typed(self, call: HttpRequest, reader: Viewer, form: Form) -> TradeScreen:
         """The trade, with what was typed over its figures."""
         name, at, typed = call.names["name"], self.sources.now(), _figures(form)
 
-        def question(store: Store, index: TradeIndex) -> TradePage | None:
+        def question(store: StoreReader, index: TradeIndex) -> TradeScreen | None:
             del index
-            page = trade_page(store, reader.rights, name, at)
-            return page and replace(page, acts=acts_of(store, reader.rights, page.trade.trade, typed))
+            page = build_trade_page(store, reader.rights, name, at)
+            return page and replace(
+                page, acts=build_action_panel(store, reader.rights, page.trade.trade, typed)
+            )
 
         found = await self.sources.ask(question)
         if found is None:
-            raise refused(404, "there is no such trade among those that you may see")
+            raise http_error(404, "there is no such trade among those that you may see")
         return found
 
 

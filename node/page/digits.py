@@ -4,19 +4,19 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
-class Piece:
+class FigureSegment:
     """A run of characters in a displayed figure, and whether to highlight it as different."""
 
     text: str
     differs: bool = False
 
 
-Pieces = tuple[Piece, ...]
+Pieces = tuple[FigureSegment, ...]
 
 _DIGITS = frozenset("0123456789.,-")  # of numbers and of days
 
 
-def marked(one: str, other: str) -> tuple[Pieces, Pieces]:
+def highlight_difference(one: str, other: str) -> tuple[Pieces, Pieces]:
     """Split two values into segments. In equally long numbers or dates only the differing span is marked."""
     if one == other:
         return _pieces(one, len(one), len(one)), _pieces(other, len(other), len(other))
@@ -28,5 +28,9 @@ def marked(one: str, other: str) -> tuple[Pieces, Pieces]:
 
 def _pieces(text: str, first: int, end: int) -> Pieces:
     """A text, of which a part differs."""
-    parts = Piece(text[:first]), Piece(text[first:end], differs=True), Piece(text[end:])
+    parts = (
+        FigureSegment(text[:first]),
+        FigureSegment(text[first:end], differs=True),
+        FigureSegment(text[end:]),
+    )
     return tuple(part for part in parts if part.text)

@@ -12,10 +12,10 @@ from http import HTTPStatus
 
 import structlog
 
-from adapters.formats.delimited.cells import kept_as_text as text
-from adapters.links.http.call import Reply, asking
+from adapters.formats.delimited.cells import escape_cell as text
+from adapters.links.http.call import HttpResponse, current_client
 
-__all__ = ["exported", "text", "whole"]
+__all__ = ["csv_bytes", "csv_response", "text"]
 
 CSV = "text/csv; charset=utf-8"
 _MARK = "\ufeff"  # without it, Excel takes the file for one of its own old character sets
@@ -25,10 +25,12 @@ log = structlog.get_logger(__name__)
 Rows = Sequence[Sequence[object]]
 
 
-def exported(name: str, header: Sequence[str], rows: AsyncIterator[Rows]) -> Reply:
+def csv_response(name: str, header: Sequence[str], rows: AsyncIterator[Rows]) -> HttpResponse:
     """Build a response that streams batches of rows as a CSV download, and logs who fetched it."""
     headers = {"Content-Disposition": f'attachment; filename="{name}.csv"', "X-Accel-Buffering": "no"}
-    return Reply(HTTPStatus.OK, b"", CSV, headers, _noted(asking.get(), name, _written(header, rows)))
+    return HttpResponse(
+        HTTPStatus.OK, b"", CSV, headers, _noted(current_client.get(), name, _written(header, rows))
+    )
 
 
 async def _noted(person: str, name: str, parts: AsyncGenerator[bytes, None]) -> AsyncGenerator[bytes, None]:
@@ -44,7 +46,7 @@ async def _noted(person: str, name: str, parts: AsyncGenerator[bytes, None]) -> 
         log.info("page_exported", person=person, file=name, bytes=size, whole=is_whole)
 
 
-def whole(header: Sequence[str], rows: Rows) -> bytes:
+def csv_bytes(header: Sequence[str], rows: Rows) -> bytes:
     """Return a whole table as CSV bytes with a byte order mark, for commands."""
     return (_MARK + _lines([header, *rows])).encode("utf-8", "replace")
 

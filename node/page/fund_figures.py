@@ -15,12 +15,12 @@ from canonical.diagnosis.written import grouped
 from canonical.message import Kind, Role
 from canonical.result import Difference, parting
 from canonical.rules import SETTLEMENT_FIELDS
-from node.api.shown_trades import FundShown, SaidOfTrade, TradeShown
+from node.api.trade_models import FundShown, SaidOfTrade, TradeShown
 from node.overview.break_texts import field_name
-from node.overview.facts import OTHER
-from node.overview.today import Words
+from node.overview.models import Words
+from node.overview.open_trade import OTHER
 from node.overview.values import format_value
-from node.page.digits import Pieces, marked
+from node.page.digits import Pieces, highlight_difference
 
 _ORDER = ("quantity", "price", "gross", "commission", "consumption_tax", "fees", "accrued", "net")
 _STEPS = {
@@ -34,7 +34,7 @@ Texts = Mapping[str, str]
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class FigureRow:
     """One figure of both sides. calculated: by the agreed rules. working: its arithmetic, if simple."""
 
     field: str
@@ -52,11 +52,11 @@ class Row:
 
 
 @dataclass(frozen=True, slots=True)
-class Sheet:
+class FundComparison:
     """Both sides' figures for one fund. account: its code; None for the block. matched: it is agreed."""
 
     account: str | None
-    rows: tuple[Row, ...]
+    rows: tuple[FigureRow, ...]
     matched: bool
 
     def figure(self, field: str) -> str:
@@ -81,7 +81,9 @@ class _Part:
 _NOTHING = _Part({})
 
 
-def sheets(shown: TradeShown, calculation: Calculation | None, reader: Role) -> Iterator[Sheet]:
+def compare_funds(
+    shown: TradeShown, calculation: Calculation | None, reader: Role
+) -> Iterator[FundComparison]:
     """Yield the comparisons: the block if it differs or no funds are stated, then funds, breaks first."""
     said = {Role.BROKER: shown.broker_said, Role.INVESTOR: shown.investor_said}
     both = said[reader], said[OTHER[reader]]
@@ -98,7 +100,7 @@ def _funds(
     both: tuple[Sequence[SaidOfTrade], Sequence[SaidOfTrade]],
     calculation: Calculation | None,
     reader: Role,
-) -> Iterator[Sheet]:
+) -> Iterator[FundComparison]:
     said, by_rules = [_parts(side) for side in both], _calculated(calculation)
     codes = {
         account_key(line.account): line.account.code for one in (*both[0], *both[1]) for line in one.funds
@@ -174,7 +176,7 @@ def _sheet(
     rules: _Part = _NOTHING,
     *,
     is_matched: bool = False,
-) -> Sheet:
+) -> FundComparison:
     yours, theirs = (_spread(part.values) for part in parts)
     by_rules, parted = _spread(rules.values), set[str]()
     for each in differences:
@@ -183,13 +185,13 @@ def _sheet(
         yours, theirs = {**yours, **ours}, {**theirs, **others}
         parted |= {name for name in {**ours, **others} if ours.get(name) != others.get(name)}
     names = [
-        name for name in sorted({**yours, **theirs}, key=place_of) if yours.get(name) or theirs.get(name)
+        name for name in sorted({**yours, **theirs}, key=field_order) if yours.get(name) or theirs.get(name)
     ]
     rows = tuple(
-        row_of(name, yours.get(name, ""), theirs.get(name, ""), by_rules, differs=name in parted)
+        build_figure_row(name, yours.get(name, ""), theirs.get(name, ""), by_rules, differs=name in parted)
         for name in names
     )
-    return Sheet(account, rows, is_matched)
+    return FundComparison(account, rows, is_matched)
 
 
 def _spread(values: Texts) -> dict[str, str]:
@@ -203,7 +205,7 @@ def _spread(values: Texts) -> dict[str, str]:
     return found
 
 
-def place_of(name: str) -> tuple[int, str]:
+def field_order(name: str) -> tuple[int, str]:
     """Return a field's sort key: terms, then amounts in the order of addition, then settlement."""
     name = "fees" if name.startswith("fee ") else name
     if name in SETTLEMENT_FIELDS:
@@ -211,13 +213,17 @@ def place_of(name: str) -> tuple[int, str]:
     return (_ORDER.index(name), name) if name in _ORDER else (-1, name)
 
 
-def row_of(name: str, yours: str, theirs: str, by_rules: Texts, *, differs: bool) -> Row:
+def build_figure_row(name: str, yours: str, theirs: str, by_rules: Texts, *, differs: bool) -> FigureRow:
     """Build the row that compares one figure, with the differing digits highlighted."""
     ours, others = (format_value(name, value) for value in (yours, theirs))
-    pieces = marked(ours, others) if differs else (marked(ours, ours)[0], marked(others, others)[0])
-    return Row(
+    pieces = (
+        highlight_difference(ours, others)
+        if differs
+        else (highlight_difference(ours, ours)[0], highlight_difference(others, others)[0])
+    )
+    return FigureRow(
         field=name,
-        name=name_of(name),
+        name=field_label(name),
         yours=pieces[0],
         theirs=pieces[1],
         differs=differs,
@@ -226,7 +232,7 @@ def row_of(name: str, yours: str, theirs: str, by_rules: Texts, *, differs: bool
     )
 
 
-def name_of(field: str) -> Words:
+def field_label(field: str) -> Words:
     """Return a field's display label in English and Japanese."""
     if field.startswith("fee "):
         kind = FeeKind(field.removeprefix("fee "))

@@ -6,33 +6,33 @@ from http import HTTPStatus
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from adapters.links.http.call import Call, Reply, Route
-from node.clients.reading_rights import Right
-from node.page.guard import Form, Guard
-from node.page.sources import Sources
-from node.page.views import Reader, Shown, View
+from adapters.links.http.call import HttpRequest, HttpResponse, Route
+from node.clients.permissions import Permission
+from node.page.access import Form, PageAccess
+from node.page.sources import PageData
+from node.page.views import PageView, Viewer, ViewResult
 from node.sheets.saved_layouts import LayoutFolder
 
 PATH: Final = "/layouts"
 
 
-def views(sources: Sources) -> tuple[View, ...]:
+def views(sources: PageData) -> tuple[PageView, ...]:
     """Return the view that lists the firm's layouts."""
-    return (View(PATH, Right.ACT, partial(_list, sources)),)
+    return (PageView(PATH, Permission.ACT, partial(_list, sources)),)
 
 
-def routes(guard: Guard, sources: Sources) -> tuple[Route, ...]:
+def routes(guard: PageAccess, sources: PageData) -> tuple[Route, ...]:
     """Return the route of the Reset button."""
-    return (guard.act(f"{PATH}/{{name}}/reset", Right.ACT, partial(_reset, sources)),)
+    return (guard.act(f"{PATH}/{{name}}/reset", Permission.ACT, partial(_reset, sources)),)
 
 
-async def _list(sources: Sources, _: Call, reader: Reader) -> Shown:
+async def _list(sources: PageData, _: HttpRequest, reader: Viewer) -> ViewResult:
     folder = LayoutFolder(sources.settings.data_folder, reader.rights.institution)
     layouts = await asyncio.to_thread(folder.list)
-    return Shown("layouts.html", {"layouts": layouts, "zone": ZoneInfo(sources.time_zone)})
+    return ViewResult("layouts.html", {"layouts": layouts, "zone": ZoneInfo(sources.time_zone)})
 
 
-async def _reset(sources: Sources, call: Call, reader: Reader, _: Form) -> Reply:
+async def _reset(sources: PageData, call: HttpRequest, reader: Viewer, _: Form) -> HttpResponse:
     folder = LayoutFolder(sources.settings.data_folder, reader.rights.institution)
     await asyncio.to_thread(folder.reset, call.names["name"])
-    return Reply(HTTPStatus.SEE_OTHER, b"", headers={"Location": PATH})
+    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": PATH})

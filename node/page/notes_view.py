@@ -8,25 +8,25 @@ from http import HTTPStatus
 from urllib.parse import quote
 from zoneinfo import ZoneInfo
 
-from adapters.links.http.call import Call, Reply, Route
-from node.acts.offered import may_act
-from node.casework.word import TEXT_CHARACTERS, Saying, Word
-from node.clients.reading_rights import Right, Rights
-from node.desk.noting import about
-from node.desk.topic import Told
-from node.inspection.view import View
-from node.page.asking import Asking
-from node.page.guard import Form, Guard
-from node.page.views import Reader, Shown
-from node.register.ledger_time import moment
+from adapters.links.http.call import HttpRequest, HttpResponse, Route
+from node.acts.available_actions import may_act
+from node.casework.trade_note import TEXT_CHARACTERS, Saying, TradeNoteRecord
+from node.clients.permissions import AccessRights, Permission
+from node.desk.notes import load_note_thread
+from node.desk.protocol import ActionStatus
+from node.inspection.store_reader import StoreReader
+from node.page.access import Form, PageAccess
+from node.page.node_client import ActionClient
+from node.page.views import Viewer, ViewResult
+from node.register.ledger_time import from_microseconds
 
 NAME_CHARACTERS_MAX = 64
 
-Framed = Callable[[Shown, Call, Reader], Reply]
+Framed = Callable[[ViewResult, HttpRequest, Viewer], HttpResponse]
 
 
 @dataclass(frozen=True, slots=True)
-class NoteShown:
+class NoteLine:
     """A trade note as displayed. at: in market time. firm: empty for the user's own firm."""
 
     id: str
@@ -38,7 +38,7 @@ class NoteShown:
 
 
 @dataclass(frozen=True, slots=True)
-class NotesShown:
+class NotesPanel:
     """The notes panel of a trade. said: the notes in order. hand: the current assignment.
 
     turn, last: the ids of the last assignment and note, which the forms send back. can_write: the user may
@@ -46,14 +46,14 @@ class NotesShown:
     reminder: the counterparty's, if unanswered.
     """
 
-    said: tuple[NoteShown, ...]
-    hand: NoteShown | None
+    said: tuple[NoteLine, ...]
+    hand: NoteLine | None
     turn: str
     last: str
     can_write: bool
     is_open: bool
     can_remind: bool
-    reminder: NoteShown | None
+    reminder: NoteLine | None
 
     @property
     def can_hand_back(self) -> bool:
@@ -61,17 +61,21 @@ class NotesShown:
         return self.hand is not None and not self.hand.firm
 
 
-def notes_of(view: View, rights: Rights, trade: str) -> NotesShown | None:
+def build_notes_panel(view: StoreReader, rights: AccessRights, trade: str) -> NotesPanel | None:
     """Build a trade's notes panel; None for a third party, which may not read notes."""
-    spoken = about(view, rights.institution, trade) if rights.hears is None else None
+    spoken = load_note_thread(view, rights.institution, trade) if rights.hears is None else None
     if spoken is None:
         return None
-    shown = partial(note_shown, view, rights.institution)
+    shown = partial(build_note_line, view, rights.institution)
     case = spoken.case
     notes = tuple(map(shown, case.said))
-    own = case.reminder if case.reminder is not None and not case.asks(rights.institution) else None
+    own = (
+        case.reminder
+        if case.reminder is not None and not case.awaits_reply_from(rights.institution)
+        else None
+    )
     speaks = rights.institution in view.register.now.served_by(view.settings.sp) and not view.network.shadow
-    return NotesShown(
+    return NotesPanel(
         said=notes,
         hand=shown(case.hand) if case.hand is not None else None,
         turn=case.turn,
@@ -83,31 +87,33 @@ def notes_of(view: View, rights: Rights, trade: str) -> NotesShown | None:
     )
 
 
-def note_shown(view: View, reader: str, word: Word) -> NoteShown:
+def build_note_line(view: StoreReader, reader: str, word: TradeNoteRecord) -> NoteLine:
     """Prepare a note for display to the users of the institution `reader`."""
-    at = moment(word.at).astimezone(ZoneInfo(view.network.time_zone))
+    at = from_microseconds(word.at).astimezone(ZoneInfo(view.network.time_zone))
     firm = "" if word.institution == reader else view.name_of(word.institution)
-    return NoteShown(word.id, word.saying, at, word.person, firm, word.text)
+    return NoteLine(word.id, word.saying, at, word.person, firm, word.text)
 
 
-def routes(guard: Guard, asking: Asking | None, framed: Framed) -> tuple[Route, ...]:
+def routes(guard: PageAccess, asking: ActionClient | None, framed: Framed) -> tuple[Route, ...]:
     """Return the POST route of the note forms. asking: None if no node is connected."""
-    return (guard.act("/trades/{name}/say", Right.ACT, partial(_say, asking, framed)),)
+    return (guard.act("/trades/{name}/say", Permission.ACT, partial(_post_note, asking, framed)),)
 
 
-async def _say(asking: Asking | None, framed: Framed, call: Call, reader: Reader, form: Form) -> Reply:
+async def _post_note(
+    asking: ActionClient | None, framed: Framed, call: HttpRequest, reader: Viewer, form: Form
+) -> HttpResponse:
     """Send a note and show the trade again. If that fails, offer the text for resending."""
     trade = call.names["name"]
     what = {name: form.get(name, "") for name in ("saying", "text", "after")}
     if asking is None:
-        told = Told.LATER
+        told = ActionStatus.LATER
     elif len(trade) > NAME_CHARACTERS_MAX:
-        told = Told.CHANGED
+        told = ActionStatus.CHANGED
     else:
         told, _ = await asking.ask(reader.person.name, "word", {"trade": trade, **what})
-    if told is not Told.DONE and what["text"].strip():
+    if told is not ActionStatus.DONE and what["text"].strip():
         place = f"/trades/{quote(trade, safe='')}"  # where the note goes along in another language
         kept = {"trade": trade, "noted": told, "characters": TEXT_CHARACTERS, "path": place, **what}
-        return framed(Shown("unsent_note.html", kept, HTTPStatus.CONFLICT), call, reader)
+        return framed(ViewResult("unsent_note.html", kept, HTTPStatus.CONFLICT), call, reader)
     place = f"/trades/{quote(trade, safe='')}?noted={told}#notes"
-    return Reply(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})

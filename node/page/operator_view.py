@@ -13,27 +13,27 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from adapters.link import SessionStatus
-from adapters.links.http.call import Call, asked_in
+from adapters.links.http.call import HttpRequest, parse_query
 from adapters.messages import translate
 from canonical.problems import Problem
-from node.base.printed import PrintedModel
-from node.clients.reading_rights import Right, Rights
-from node.clients.refusals import NO_REFERENCE
-from node.inspection.client_days import ClientDay, client_days
-from node.inspection.refused import refused_messages
-from node.inspection.status import NodeStatus, Queue, status_of
-from node.inspection.view import View as Store
-from node.inspection.wrong_files import wrong_files
-from node.page.sources import Sources
-from node.page.views import Reader, Shown, View
-from node.setup.settings import NodeSettings, SettingsError, load_readable
+from node.base.output_model import OutputModel
+from node.clients.direct_replies import NO_REFERENCE
+from node.clients.permissions import AccessRights, Permission
+from node.inspection.client_traffic import ClientTraffic, count_client_traffic
+from node.inspection.config_errors import list_config_errors
+from node.inspection.rejections import list_rejected_messages
+from node.inspection.status import DeliveryQueue, NodeStatus, read_node_status
+from node.inspection.store_reader import StoreReader
+from node.page.sources import PageData
+from node.page.views import PageView, Viewer, ViewResult
+from node.setup.settings import NodeSettings, SettingsError, load_valid_settings
 from node.trade_index.index import TradeIndex
 
 REFUSED_FIRST, REFUSED_MAX = 10, 200
 SPANS_MAX = 5
 
 
-class Asked(PrintedModel):
+class RejectionQuery(OutputModel):
     """Filters for rejected messages. find: text in the message's reference or file name."""
 
     client: str = ""
@@ -47,8 +47,8 @@ class ClientLine:
     name: str
     institution: str
     link: str
-    day: ClientDay
-    queue: Queue | None
+    day: ClientTraffic
+    queue: DeliveryQueue | None
     sessions: tuple[SessionStatus, ...]
 
     @property
@@ -57,7 +57,7 @@ class ClientLine:
         return bool(self.sessions) and not any(session.connected for session in self.sessions)
 
 
-class ToldProblem(NamedTuple):
+class ProblemLine(NamedTuple):
     """A rejected message's problem. text, value: empty without access. lines: its line numbers."""
 
     field: str
@@ -68,7 +68,7 @@ class ToldProblem(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class RefusedLine:
+class RejectionLine:
     """A rejected message's row. more: how many others from the same file it stands for.
 
     has_leave: whether the operator may see the message's content.
@@ -83,14 +83,14 @@ class RefusedLine:
     more: int = 0
 
     @property
-    def told(self) -> list["ToldProblem"]:
+    def told(self) -> list["ProblemLine"]:
         """The distinct problems, each with all its line numbers."""
         lines = dict[tuple[str, str, str, str], list[int]]()
         for one in self.problems:
             text, value = (one.text, one.value) if self.has_leave else ("", "")
             found = lines.setdefault((one.field, one.rule, text, value), [])
             found += [one.line] if one.line else []
-        return [ToldProblem(*said, in_spans(found)) for said, found in lines.items()]
+        return [ProblemLine(*said, format_ranges(found)) for said, found in lines.items()]
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,51 +103,55 @@ class NodePage:
     zone: ZoneInfo
 
 
-def views(sources: Sources) -> tuple[View, ...]:
+def views(sources: PageData) -> tuple[PageView, ...]:
     """Return the views of the node's status and of the rejected messages."""
     return (
-        View("/node", Right.NODE, partial(_node, sources), tab="node"),
-        View("/node/refused", Right.NODE, partial(_refused, sources), tab="refused"),
+        PageView("/node", Permission.NODE, partial(_node, sources), tab="node"),
+        PageView("/node/refused", Permission.NODE, partial(_refused, sources), tab="refused"),
     )
 
 
-async def _node(sources: Sources, call: Call, reader: Reader) -> Shown:
+async def _node(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
     del call
     at = sources.now()
-    found = await sources.ask_together("node", partial(node_page, at))
-    refused = await sources.ask(partial(_refused_lines, leave_of(reader.rights), Asked()))
+    found = await sources.query_cached("node", partial(build_node_page, at))
+    refused = await sources.ask(
+        partial(_refused_lines, visible_institutions(reader.rights), RejectionQuery())
+    )
     latest = tuple(islice(_by_file(refused), REFUSED_FIRST))
-    return Shown("node.html", {"page": found, "refused": latest, "zone": found.zone, "translate": translate})
+    return ViewResult(
+        "node.html", {"page": found, "refused": latest, "zone": found.zone, "translate": translate}
+    )
 
 
-async def _refused(sources: Sources, call: Call, reader: Reader) -> Shown:
-    asked = asked_in(call, Asked)
-    found = await sources.ask(partial(_refused_lines, leave_of(reader.rights), asked))
+async def _refused(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
+    asked = parse_query(call, RejectionQuery)
+    found = await sources.ask(partial(_refused_lines, visible_institutions(reader.rights), asked))
     zone = await sources.ask(lambda store, _: ZoneInfo(store.network.time_zone))
     clients = tuple(client.name for client in sources.settings.clients)
     values = {"refused": found, "asked": asked, "clients": clients, "zone": zone, "most": REFUSED_MAX}
-    return Shown("refused.html", values)
+    return ViewResult("refused.html", values)
 
 
-def leave_of(rights: Rights) -> AbstractSet[str]:
+def visible_institutions(rights: AccessRights) -> AbstractSet[str]:
     """Return the LEIs of the institutions whose figures a user may see."""
-    own = {rights.institution} if Right.INSTITUTION in rights.allowed else set()
+    own = {rights.institution} if Permission.INSTITUTION in rights.allowed else set()
     return rights.shown | own
 
 
-def node_page(at: datetime, store: Store, index: TradeIndex) -> NodePage:
+def build_node_page(at: datetime, store: StoreReader, index: TradeIndex) -> NodePage:
     """Build the node's status screen."""
     del index
     zone = ZoneInfo(store.network.time_zone)
-    status = status_of(store, wrong_files(store, _unreadable(store.settings)), is_brief=True)
+    status = read_node_status(store, list_config_errors(store, _unreadable(store.settings)), is_brief=True)
     morning = at.astimezone(zone).replace(hour=0, minute=0, second=0, microsecond=0)
-    days, queues = client_days(store, morning), {queue.client: queue for queue in status.deliveries}
+    days, queues = count_client_traffic(store, morning), {queue.client: queue for queue in status.deliveries}
     clients = (
         ClientLine(
             name=client.name,
             institution=store.name_of(client.institution),
             link=client.link.kind,
-            day=days.get(client.name, ClientDay(client=client.name)),
+            day=days.get(client.name, ClientTraffic(client=client.name)),
             queue=queues.get(client.name),
             sessions=tuple(one for one in status.sessions if one.client == client.name),
         )
@@ -161,7 +165,7 @@ def _unreadable(settings: NodeSettings) -> tuple[str, ...]:
     if settings.file is None:
         return ()
     try:
-        return load_readable(settings.file)[1]
+        return load_valid_settings(settings.file)[1]
     except SettingsError as error:
         return tuple(str(error).splitlines())
 
@@ -171,7 +175,7 @@ def _urgency(client: ClientLine) -> tuple[bool, bool, str]:
     return not client.is_away, client.queue is None, client.name
 
 
-def in_spans(lines: Iterable[int]) -> str:
+def format_ranges(lines: Iterable[int]) -> str:
     """Format line numbers as ranges, such as "2-6, 9"."""
     found = list[list[int]]()
     for line in sorted(set(lines)):
@@ -183,7 +187,7 @@ def in_spans(lines: Iterable[int]) -> str:
     return ", ".join("-".join(map(str, span)) for span in found[:SPANS_MAX]) + "".join(more)
 
 
-def _by_file(refused: Iterable[RefusedLine]) -> Iterator[RefusedLine]:
+def _by_file(refused: Iterable[RejectionLine]) -> Iterator[RejectionLine]:
     """Yield one row per file, since its messages mostly have the same problem."""
     for _, several in groupby(refused, key=lambda one: (one.client, one.came_as)):
         last, *others = several
@@ -191,13 +195,13 @@ def _by_file(refused: Iterable[RefusedLine]) -> Iterator[RefusedLine]:
 
 
 def _refused_lines(
-    leave: AbstractSet[str], asked: Asked, store: Store, index: TradeIndex
-) -> tuple[RefusedLine, ...]:
+    leave: AbstractSet[str], asked: RejectionQuery, store: StoreReader, index: TradeIndex
+) -> tuple[RejectionLine, ...]:
     del index
     whose = {client.name: client.institution for client in store.settings.clients}
-    found = refused_messages(store, asked.client or None, asked.find or None, REFUSED_MAX)
+    found = list_rejected_messages(store, asked.client or None, asked.find or None, REFUSED_MAX)
     return tuple(
-        RefusedLine(
+        RejectionLine(
             at=one.at,
             client=one.client,
             reference=one.reference if one.reference != NO_REFERENCE else "",

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from itertools import chain, islice, zip_longest
 
-from node.overview.today import OpenCause
+from node.overview.models import OpenCause
 
 FIRST = {"delayed": 6, "need_you": 10, "one_sided": 6, "rejected": 4, "wait": 4, "settlement": 6}
 """How many break groups a section shows at first. Half of them are chosen by amount."""
@@ -14,7 +14,7 @@ LEFT_OUT_MIN = 3  # hiding fewer saves no space: the summary needs a line
 
 
 @dataclass(frozen=True, slots=True)
-class LeftOut:
+class HiddenBreaks:
     """A summary of the break groups that a section hides. causes, trades: their counts.
 
     money: their total difference, by currency. next: the key of the first hidden group.
@@ -26,7 +26,9 @@ class LeftOut:
     next: str
 
 
-def shortened(causes: Sequence[OpenCause], most: int, wanted: str) -> tuple[list[OpenCause], LeftOut | None]:
+def select_breaks(
+    causes: Sequence[OpenCause], most: int, wanted: str
+) -> tuple[list[OpenCause], HiddenBreaks | None]:
     """Return the break groups to show, in their order, and a summary of the rest.
 
     Shown are the first ones, those with the largest amounts, and the one with the key `wanted`.
@@ -34,13 +36,15 @@ def shortened(causes: Sequence[OpenCause], most: int, wanted: str) -> tuple[list
     if len(causes) < most + LEFT_OUT_MIN:
         return list(causes), None
     first, others = causes[: most - most // 2], causes[most - most // 2 :]
-    keys = {cause.key for cause in (*first, *islice(_dearest(others), most // 2))} | {wanted}
+    keys = {cause.key for cause in (*first, *islice(_largest_first(others), most // 2))} | {wanted}
     shown = [cause for cause in causes if cause.key in keys]
     left = [cause for cause in causes if cause.key not in keys]
-    return shown, LeftOut(len(left), sum(cause.count for cause in left), tuple(_money(left)), left[0].key)
+    return shown, HiddenBreaks(
+        len(left), sum(cause.count for cause in left), tuple(_money(left)), left[0].key
+    )
 
 
-def _dearest(causes: Iterable[OpenCause]) -> Iterator[OpenCause]:
+def _largest_first(causes: Iterable[OpenCause]) -> Iterator[OpenCause]:
     """Order by amount, taking currencies in turn. Groups without an amount follow in their order."""
     every = sorted(causes, key=lambda cause: -Decimal(cause.amount or 0))
     found = defaultdict[str, list[OpenCause]](list)

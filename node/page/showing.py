@@ -11,9 +11,9 @@ from typing import Any
 
 from jinja2 import DictLoader, Environment, StrictUndefined
 
-from adapters.links.http.call import Reply
+from adapters.links.http.call import HttpResponse
 from adapters.messages import LANGUAGES, TEXTS
-from node.overview.today import Words
+from node.overview.models import Words
 
 HTML = "text/html; charset=utf-8"
 _FOLDER = Path(__file__).parent
@@ -29,7 +29,7 @@ HEADERS = {
 }
 
 
-class Sayings:
+class Translator:
     """Looks up the page's texts in one language, and formats values for that language."""
 
     def __init__(self, language: str) -> None:
@@ -56,7 +56,7 @@ class Sayings:
     def money(self, amount: str, currency: str | None) -> str:
         """Format an amount with its currency."""
         name = f"money_{currency}" if f"money_{currency}" in self.texts else "money"
-        return self.texts[name].format(amount=grouped(amount), currency=currency or "")
+        return self.texts[name].format(amount=group_digits(amount), currency=currency or "")
 
     def place(self, zone: str) -> str:
         """Return the city name of a time zone."""
@@ -84,9 +84,9 @@ class Sayings:
 
 
 @cache
-def sayings(language: str) -> Sayings:
+def get_translator(language: str) -> Translator:
     """Return the cached translator for a language."""
-    return Sayings(language)
+    return Translator(language)
 
 
 @cache
@@ -100,13 +100,13 @@ def _environment() -> Environment:
         trim_blocks=True,
         lstrip_blocks=True,
     )
-    found.filters["grouped"] = grouped
-    found.filters["told"] = told
-    found.globals["clock"] = clock
+    found.filters["grouped"] = group_digits
+    found.filters["told"] = in_language
+    found.globals["clock"] = format_time
     return found
 
 
-def read_all() -> None:
+def load_templates() -> None:
     """Read all templates now, before an upgrade can replace the files.
 
     Each is compiled at its first use, because compiling all takes a second.
@@ -114,7 +114,7 @@ def read_all() -> None:
     _environment()
 
 
-def grouped(text: str) -> str:
+def group_digits(text: str) -> str:
     """Add thousands separators to a numeric string; return any other text unchanged."""
     try:
         return f"{Decimal(text):,}"
@@ -122,26 +122,26 @@ def grouped(text: str) -> str:
         return text
 
 
-def clock(at: datetime) -> str:
+def format_time(at: datetime) -> str:
     """Format a time as HH:MM."""
     return at.strftime("%H:%M")
 
 
-def told(words: Words, language: str) -> str:
+def in_language(words: Words, language: str) -> str:
     """Pick the English or the Japanese version of a text."""
     return words.ja if language == "ja" else words.en
 
 
-def page(
+def render_page(
     template: str,
     language: str,
     *,
     status: int = HTTPStatus.OK,
     headers: Mapping[str, str] | None = None,
     **values: Any,
-) -> Reply:
+) -> HttpResponse:
     """Render a template in a language as an HTTP response."""
     (other,) = (one for one in LANGUAGES if one != language)
-    frame = {"say": sayings(language), "language": language, "other": other, **_FRAME}
+    frame = {"say": get_translator(language), "language": language, "other": other, **_FRAME}
     text = _environment().get_template(template).render({**frame, **values})
-    return Reply(status, text.encode("utf-8", "replace"), HTML, headers or {})
+    return HttpResponse(status, text.encode("utf-8", "replace"), HTML, headers or {})

@@ -12,13 +12,13 @@ from typing import Any, TypeVar
 
 import structlog
 
-from adapters.crash_report import place_of
+from adapters.crash_report import error_location
 from adapters.errors import YakujoError
-from adapters.links.http.call import RefusedError, refused
-from node.api.questions import Questions
-from node.inspection.view import View
-from node.page.changes import Changes
-from node.register.register import Register
+from adapters.links.http.call import HttpError, http_error
+from node.api.query_runner import QueryRunner
+from node.inspection.store_reader import StoreReader
+from node.page.change_watcher import StoreChangeWatcher
+from node.register.state import NetworkState
 from node.setup.settings import NodeSettings
 from node.trade_index.index import TradeIndex
 
@@ -33,11 +33,11 @@ KEPT_MAX = 200  # cached results, mostly one per institution and day
 log = structlog.get_logger(__name__)
 
 Answer = TypeVar("Answer")
-Question = Callable[[View, TradeIndex], Answer]
+IndexQuery = Callable[[StoreReader, TradeIndex], Answer]
 
 
 @dataclass(slots=True)
-class _Desk:
+class _QueryResources:
     """An index connection and the cached network state, used by one query at a time.
 
     Daily key announcements do not refresh the cache, because no view shows them.
@@ -45,9 +45,9 @@ class _Desk:
 
     index: TradeIndex
     mark: tuple[int, ...] = ()
-    register: Register | None = None
+    register: NetworkState | None = None
 
-    def lend(self, view: View) -> None:
+    def lend(self, view: StoreReader) -> None:
         """Give a view the cached network state, reloading it after new governance acts."""
         mark = view.connection.execute(_ACTS).fetchone()
         if self.register is None or mark != self.mark:
@@ -56,21 +56,21 @@ class _Desk:
 
 
 @dataclass(frozen=True, slots=True)
-class _KeptAnswer:
+class _CachedResult:
     """A running or finished query. when: the change counter and minute that it is valid for."""
 
     when: tuple[int, int]
     finding: "asyncio.Task[Any]"
 
 
-class Sources:
+class PageData:
     """Runs the views' queries on the store and the trade index. time_zone: the market's, for display."""
 
     def __init__(
         self,
         settings: NodeSettings,
-        questions: Questions,
-        changes: Changes,
+        questions: QueryRunner,
+        changes: StoreChangeWatcher,
         clock: Callable[[], datetime] = lambda: datetime.now(UTC),
     ) -> None:
         self.settings = settings
@@ -78,8 +78,8 @@ class Sources:
         self.time_zone = questions.time_zone
         self._questions = questions
         self._changes = changes
-        self._desks: list[_Desk] = []
-        self._kept: dict[Hashable, _KeptAnswer] = {}
+        self._desks: list[_QueryResources] = []
+        self._kept: dict[Hashable, _CachedResult] = {}
         self._took = deque([0.0], LOOKS)
 
     def close(self) -> None:
@@ -87,12 +87,12 @@ class Sources:
         while self._desks:
             self._desks.pop().index.close()
 
-    async def tell_of_filling(self) -> None:
+    async def refresh_while_indexing(self) -> None:
         """Make open pages refresh while the index is being built, which the store does not show."""
         is_whole = False
         while True:
             was_whole, mark = is_whole, self._changes.mark
-            with suppress(RefusedError):  # already logged
+            with suppress(HttpError):  # already logged
                 is_whole = await self.ask(_is_whole)
             if not (was_whole and is_whole):
                 self._changes.tell()
@@ -110,10 +110,10 @@ class Sources:
         """
         return pause_after(min(self._took))
 
-    async def ask(self, question: Question[Answer]) -> Answer:
-        """Run a query in a thread. Raises RefusedError on a timeout or an unreadable store."""
+    async def ask(self, question: IndexQuery[Answer]) -> Answer:
+        """Run a query in a thread. Raises HttpError on a timeout or an unreadable store."""
 
-        def answer(view: View) -> Answer:
+        def answer(view: StoreReader) -> Answer:
             with self._desk() as desk:
                 desk.lend(view)
                 return question(view, desk.index)
@@ -121,17 +121,19 @@ class Sources:
         try:
             return await self._questions.ask(answer)
         except (YakujoError, sqlite3.Error, OSError) as error:
-            log.error("the page cannot read the store", error=type(error).__name__, where=place_of(error))  # noqa: TRY400 - its text may quote the store
+            log.error(
+                "the page cannot read the store", error=type(error).__name__, where=error_location(error)
+            )  # noqa: TRY400 - its text may quote the store
             text = "the trades cannot be read at the moment: the page shows them as soon as they can"
-            raise refused(503, text, headers={"Retry-After": "5"}) from error
+            raise http_error(503, text, headers={"Retry-After": "5"}) from error
 
-    async def ask_together(
-        self, key: Hashable, question: Question[Answer], *, with_news: bool = False
+    async def query_cached(
+        self, key: Hashable, question: IndexQuery[Answer], *, with_news: bool = False
     ) -> Answer:
         """Run a query once for all callers with this key, until the store or the minute changes.
 
         Queries with one key run one at a time, so one may cache data for the next. with_news: the query
-        applies pending index updates itself (TradeIndex.with_news).
+        applies pending index updates itself (TradeIndex.with_pending).
         """
         when = (self._changes.mark, int(self.now().timestamp()) // 60)
         kept = self._kept.pop(key, None)
@@ -139,7 +141,7 @@ class Sources:
             finding = asyncio.create_task(
                 self._ask_after(kept.finding if kept else None, question, with_news=with_news)
             )
-            kept = _KeptAnswer(when, finding)
+            kept = _CachedResult(when, finding)
         self._kept[key] = kept  # the last one asked for is the last to be forgotten
         while len(self._kept) > KEPT_MAX:
             del self._kept[next(iter(self._kept))]
@@ -147,12 +149,12 @@ class Sources:
         return found
 
     async def _ask_after(
-        self, before: "asyncio.Task[Any] | None", question: Question[Answer], *, with_news: bool
+        self, before: "asyncio.Task[Any] | None", question: IndexQuery[Answer], *, with_news: bool
     ) -> Answer:
         if before is not None:
             await asyncio.wait({before})
 
-        def timed(view: View, index: TradeIndex) -> Answer:
+        def timed(view: StoreReader, index: TradeIndex) -> Answer:
             began = time.thread_time()
             if not with_news:
                 index.catch_up(view, NEWS_SECONDS)
@@ -164,12 +166,12 @@ class Sources:
         return await self.ask(timed)
 
     @contextmanager
-    def _desk(self) -> Iterator[_Desk]:
+    def _desk(self) -> Iterator[_QueryResources]:
         """Borrow an index connection for exclusive use."""
         desk = None
         with suppress(IndexError):
             desk = self._desks.pop()
-        desk = desk or _Desk(TradeIndex(self.settings.data_folder, waits=True))
+        desk = desk or _QueryResources(TradeIndex(self.settings.data_folder, waits=True))
         try:
             yield desk
         except BaseException:
@@ -183,9 +185,9 @@ def pause_after(took: float) -> float:
     return min(max(PAUSE_SECONDS, PAUSE_RATIO * took), PAUSE_SECONDS_MAX)
 
 
-def _is_whole(view: View, index: TradeIndex) -> bool:
+def _is_whole(view: StoreReader, index: TradeIndex) -> bool:
     """Whether the index has all older trades, too."""
-    with index.with_news(view, 0) as filled:
+    with index.with_pending(view, 0) as filled:
         return filled.is_whole
 
 

@@ -10,31 +10,31 @@ from http import HTTPStatus
 from urllib.parse import quote, urlencode
 from zoneinfo import ZoneInfo
 
-from adapters.links.http.call import Call, Reply, asked_in
+from adapters.links.http.call import HttpRequest, HttpResponse, parse_query
 from adapters.messages import render
 from canonical.diagnosis.cause import FIGURES
 from canonical.diagnosis.written import grouped
 from canonical.result import TradeStatus
-from node.base.printed import PrintedModel
-from node.clients.reading_rights import Right
-from node.inspection.view import View as Store
-from node.overview.grouping import DAYS
+from node.base.output_model import OutputModel
+from node.clients.permissions import Permission
+from node.inspection.store_reader import StoreReader
+from node.overview.break_groups import DAYS
+from node.overview.day_summary import EARLIER_MAX, summarize_day
+from node.overview.models import Acts, OpenCause, OpenRow, Today
 from node.overview.reasons import REFUSING, Kind
-from node.overview.telling import EARLIER_MAX, today
-from node.overview.today import Acts, OpenCause, OpenRow, Today
 from node.page import accept_view
-from node.page.digits import Pieces, marked
-from node.page.hands import SHOWN_MAX as HANDS_MAX
-from node.page.hands import HandShown, hands_of
-from node.page.heard_view import heard
-from node.page.kept_facts import KeptFacts
-from node.page.short_list import FIRST, LEFT_OUT_MIN, LeftOut, shortened
-from node.page.showing import Sayings, sayings, told
-from node.page.sources import Sources
-from node.page.views import Reader, Shown, View
-from node.page.waiting import waiting_for
+from node.page.assignments import SHOWN_MAX as HANDS_MAX
+from node.page.assignments import AssignedTrade, list_assignments
+from node.page.digits import Pieces, highlight_difference
+from node.page.facts_cache import FactsCache
+from node.page.pending_approvals import load_pending_approvals
+from node.page.short_list import FIRST, LEFT_OUT_MIN, HiddenBreaks, select_breaks
+from node.page.showing import Translator, get_translator, in_language
+from node.page.sources import PageData
+from node.page.third_party_view import show_third_party_home
+from node.page.views import PageView, Viewer, ViewResult
 from node.trade_index.index import TradeIndex
-from node.trade_index.listing import trade_in_store
+from node.trade_index.row_conversion import read_indexed_trade
 
 ROWS = 3  # shown of a break group until the user expands it
 WITH_ROWS = 5  # groups that show sample trades; more would hide the next group
@@ -51,7 +51,7 @@ LEAST = 12  # minimum width of a segment, so that 6 of 1,241 is visible
 _SATURDAY = 5
 
 
-class Asked(PrintedModel):
+class TodayQuery(OutputModel):
     """The Today screen's URL parameters. day: by default the latest that has trades.
 
     all_of: the key of the break group to expand. every: the section to expand. counterparty: an LEI to filter
@@ -64,14 +64,14 @@ class Asked(PrintedModel):
     counterparty: str = ""
 
 
-class AskedTrades(PrintedModel):
+class TradeIdsQuery(OutputModel):
     """The URL parameters of /ended. trades: comma-separated trade ids."""
 
     trades: str = ""
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class ProgressSegment:
     """A segment of the day's progress bar. begins, width: in units of 1/WHOLE."""
 
     name: str
@@ -81,7 +81,7 @@ class Part:
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class BreakLine:
     """One group of breaks on the Today screen. rows: those shown. is_whole: the user expanded it.
 
     accept: the URL for accepting the counterparty's figures; empty if the user cannot. sends: the user can
@@ -119,14 +119,14 @@ class Line:
         """Whether any row is about a single fund."""
         return any(row.account for row in self.rows)
 
-    def compared(self, row: OpenRow, say: Sayings) -> tuple[Pieces, Pieces]:
+    def compared(self, row: OpenRow, say: Translator) -> tuple[Pieces, Pieces]:
         """Format a row's two values with the differences highlighted; a missing one is empty."""
         both, field = (row.yours or "", row.theirs or ""), (row.field or "").removeprefix("total_")
         if field in NUMBERS:
-            return marked(*map(grouped, both))
+            return highlight_difference(*map(grouped, both))
         if field in DAYS and all(both):
-            return marked(*(say.day(date.fromisoformat(day)) for day in both))
-        return marked(*both)
+            return highlight_difference(*(say.day(date.fromisoformat(day)) for day in both))
+        return highlight_difference(*both)
 
     @property
     def count(self) -> int:
@@ -140,7 +140,7 @@ class Line:
 
 
 @dataclass(frozen=True, slots=True)
-class Side:
+class CounterpartyFilter:
     """A counterparty in Today's filter, with its number of listed trades."""
 
     lei: str
@@ -149,96 +149,103 @@ class Side:
 
 
 @dataclass(frozen=True, slots=True)
-class Section:
+class TodaySection:
     """The break groups under one heading. left_out: the hidden ones. is_whole: the user expanded it."""
 
     name: str
-    lines: tuple[Line, ...]
-    left_out: LeftOut | None = None
+    lines: tuple[BreakLine, ...]
+    left_out: HiddenBreaks | None = None
     is_whole: bool = False
 
 
-def views(sources: Sources) -> tuple[View, ...]:
+def views(sources: PageData) -> tuple[PageView, ...]:
     """Return the views of Today and of /ended, which reports the trades that have closed."""
 
     @lru_cache(DAYS_KEPT)
-    def kept(institution: str, day: date | None) -> KeptFacts:
+    def kept(institution: str, day: date | None) -> FactsCache:
         del institution, day
-        return KeptFacts()
+        return FactsCache()
 
     return (
-        View("/", Right.TRADES, partial(_today, sources, kept), tab="today"),
-        View("/ended", Right.INSTITUTION, partial(_ended, sources)),
+        PageView("/", Permission.TRADES, partial(_today, sources, kept), tab="today"),
+        PageView("/ended", Permission.INSTITUTION, partial(_ended, sources)),
     )
 
 
 async def _today(
-    sources: Sources, kept: Callable[[str, date | None], KeptFacts], call: Call, reader: Reader
-) -> Shown:
+    sources: PageData, kept: Callable[[str, date | None], FactsCache], call: HttpRequest, reader: Viewer
+) -> ViewResult:
     if reader.rights.hears is not None:
-        return await heard(sources, reader)
-    asked, institution = asked_in(call, Asked), reader.rights.institution
+        return await show_third_party_home(sources, reader)
+    asked, institution = parse_query(call, TodayQuery), reader.rights.institution
     rows_max = ROWS_MAX if asked.all_of else ROWS + 1
 
     def question(
-        store: Store, index: TradeIndex
-    ) -> tuple[Today, str, tuple[HandShown, ...], tuple[date, date]]:
+        store: StoreReader, index: TradeIndex
+    ) -> tuple[Today, str, tuple[AssignedTrade, ...], tuple[date, date]]:
         known = kept(institution, asked.day)
         with known.lock:
-            found = today(
+            found = summarize_day(
                 store, index, institution, asked.day, sources.now(), facts=known.facts, rows_max=rows_max
             )
-        return found, store.network.time_zone, hands_of(store, institution), _beside(store, index, found)
+        return (
+            found,
+            store.network.time_zone,
+            list_assignments(store, institution),
+            _adjacent_days(store, index, found),
+        )
 
     key = ("today", institution, asked.day, rows_max)
-    found, zone, hands, beside = await sources.ask_together(key, question, with_news=True)
+    found, zone, hands, beside = await sources.query_cached(key, question, with_news=True)
     zoned = ZoneInfo(zone)
     values = {
         "today": found,
         "hands": hands,
         "hands_first": HANDS_FIRST,
         "hands_max": HANDS_MAX,
-        "waiting": await waiting_for(sources, reader),
-        "headline": emphasised(found, reader.language),
+        "waiting": await load_pending_approvals(sources, reader),
+        "headline": split_headline(found, reader.language),
         "at": found.at.astimezone(zoned).replace(second=0, microsecond=0),  # nothing changes in between
         "deadline": found.deadline and found.deadline.astimezone(zoned),
         "zone": zone,
-        "parts": tuple(parts_of(found)),
+        "parts": tuple(build_progress_bar(found)),
         "beside": beside,
         "day_before": found.day - timedelta(days=1),
         "earlier_max": EARLIER_MAX,
     }
-    return Shown("today.html", values | _causes_shown(found, asked, may_act=reader.person.may(Right.ACT)))
+    return ViewResult(
+        "today.html", values | _causes_shown(found, asked, may_act=reader.person.may(Permission.ACT))
+    )
 
 
-def _causes_shown(found: Today, asked: Asked, *, may_act: bool) -> dict[str, object]:
+def _causes_shown(found: Today, asked: TodayQuery, *, may_act: bool) -> dict[str, object]:
     """Return the template values for the break groups, filtered by the URL parameters."""
     return {
         "asked": asked,
         "link": partial(_link, asked),
-        "sections": sections_of(
+        "sections": build_sections(
             found, asked.all_of, may_act=may_act, counterparty=asked.counterparty, every=asked.every
         ),
-        "sides": sides_of(found) if asked.counterparty or len(found.causes) > WITH_ROWS else (),
+        "sides": list_counterparties(found) if asked.counterparty or len(found.causes) > WITH_ROWS else (),
     }
 
 
-async def _ended(sources: Sources, call: Call, reader: Reader) -> Reply:
+async def _ended(sources: PageData, call: HttpRequest, reader: Viewer) -> HttpResponse:
     """Report which of the given trades are now agreed or cancelled."""
-    asked, institution = asked_in(call, AskedTrades).trades.split(","), reader.rights.institution
+    asked, institution = parse_query(call, TradeIdsQuery).trades.split(","), reader.rights.institution
 
-    def question(store: Store, index: TradeIndex) -> dict[str, TradeStatus]:
+    def question(store: StoreReader, index: TradeIndex) -> dict[str, TradeStatus]:
         del index
-        found = (trade_in_store(store.connection, name) for name in asked[:ENDED_MAX])
+        found = (read_indexed_trade(store.connection, name) for name in asked[:ENDED_MAX])
         return {
             one.id: one.status
             for one in found
             if one is not None and institution in (one.broker, one.investor) and one.status in _ENDED
         }
 
-    say = sayings(reader.language)
+    say = get_translator(reader.language)
     told = {name: say(_ENDED[status]) for name, status in (await sources.ask(question)).items()}
-    return Reply(HTTPStatus.OK, json.dumps(told).encode())
+    return HttpResponse(HTTPStatus.OK, json.dumps(told).encode())
 
 
 _ENDED = {
@@ -248,13 +255,13 @@ _ENDED = {
 }
 
 
-def emphasised(found: Today, language: str) -> tuple[str, str, str]:
+def split_headline(found: Today, language: str) -> tuple[str, str, str]:
     """Split the headline in three, with the part on what needs the user in the middle."""
     needs_you = render(language, "headline_needs_you", count=found.needs_you)
-    return told(found.headline, language).partition(needs_you)
+    return in_language(found.headline, language).partition(needs_you)
 
 
-def _link(asked: Asked, **others: str) -> str:
+def _link(asked: TodayQuery, **others: str) -> str:
     """Build the screen's URL, with some parameters replaced."""
     told = {
         "day": asked.day,
@@ -265,18 +272,18 @@ def _link(asked: Asked, **others: str) -> str:
     return f"/?{urlencode({name: value for name, value in (told | others).items() if value})}"
 
 
-def sides_of(found: Today) -> tuple[Side, ...]:
+def list_counterparties(found: Today) -> tuple[CounterpartyFilter, ...]:
     """List the counterparties of a day's breaks, those with the most trades first."""
     counts, names = Counter[str](), dict[str, str]()
     for cause in (*found.causes, *found.settlement):
         counts[cause.counterparty_lei] += cause.count
         names[cause.counterparty_lei] = cause.counterparty
-    return tuple(Side(lei, names[lei], count) for lei, count in counts.most_common())
+    return tuple(CounterpartyFilter(lei, names[lei], count) for lei, count in counts.most_common())
 
 
-def sections_of(
+def build_sections(
     found: Today, all_of: str, *, may_act: bool = False, counterparty: str = "", every: str = ""
-) -> tuple[Section, ...]:
+) -> tuple[TodaySection, ...]:
     """Sort a day's break groups into sections by who must act; each open trade is in one section.
 
     all_of: the key of the group to expand. counterparty: an LEI to filter by. every: the section to expand.
@@ -289,10 +296,10 @@ def sections_of(
     named["settlement"] += _with(counterparty, found.settlement)
     named["rejected"] += _with(counterparty, found.rejected)
     named["delayed"] += _with(counterparty, found.delayed)
-    sections, lines_before = list[Section](), 0
+    sections, lines_before = list[TodaySection](), 0
     for name in SECTIONS:
         shown, left_out = (
-            (named[name], None) if name == every else shortened(named[name], FIRST[name], wanted=all_of)
+            (named[name], None) if name == every else select_breaks(named[name], FIRST[name], wanted=all_of)
         )
         lines = [
             _line(
@@ -303,23 +310,23 @@ def sections_of(
         lines_before += len(lines)
         is_whole = name == every and len(lines) >= FIRST[name] + LEFT_OUT_MIN
         if lines:
-            sections.append(Section(name, tuple(lines), left_out, is_whole))
+            sections.append(TodaySection(name, tuple(lines), left_out, is_whole))
     return tuple(sections)
 
 
 def _line(
     cause: OpenCause, section: str, day: date, *, is_whole: bool, may_act: bool, has_rows: bool
-) -> Line:
+) -> BreakLine:
     """Build a group's line. has_rows: it is one of the first groups, which show sample trades."""
     if section in ("settlement", "rejected", "delayed"):
         rows = cause.rows if is_whole or len(cause.rows) == ROWS + 1 else cause.rows[:ROWS]
-        return Line(cause, rows, is_whole)
+        return BreakLine(cause, rows, is_whole)
     count = len(cause.rows) + cause.more
     shown = ROWS if (has_rows and section != "wait") or count == 1 else 0  # no samples for waiting trades
     if is_whole or 0 < count - shown <= int(shown > 0):  # "1 more" would take as much room as the row
         shown = count
     accept = _accepting(cause, day) if may_act and section != "wait" else ""
-    return Line(cause, cause.rows[:shown], is_whole, accept, sends=may_act and section == "one_sided")
+    return BreakLine(cause, cause.rows[:shown], is_whole, accept, sends=may_act and section == "one_sided")
 
 
 def _with(counterparty: str, causes: Iterable[OpenCause]) -> Iterator[OpenCause]:
@@ -329,7 +336,7 @@ def _with(counterparty: str, causes: Iterable[OpenCause]) -> Iterator[OpenCause]
 def _accepting(cause: OpenCause, day: date) -> str:
     """Return the URL for accepting: the bulk screen, or a single trade's own screen."""
     if cause.count > 1 or _kind(cause) == Kind.NEARLY:
-        return accept_view.link(cause.key, day) if _kind(cause) in ACCEPTED else ""
+        return accept_view.accept_url(cause.key, day) if _kind(cause) in ACCEPTED else ""
     return f"/trades/{quote(cause.rows[0].trade, safe='')}" if _kind(cause) == Kind.DIFFERS else ""
 
 
@@ -337,7 +344,7 @@ def _kind(cause: OpenCause) -> str:
     return cause.key.partition("-")[0]
 
 
-def parts_of(found: Today) -> Iterator[Part]:
+def build_progress_bar(found: Today) -> Iterator[ProgressSegment]:
     """Yield the progress bar's segments, proportional to their counts but never too narrow to see."""
     counts = {
         "agreed": found.agreed,
@@ -351,11 +358,11 @@ def parts_of(found: Today) -> Iterator[Part]:
     for name, count in there.items():
         width = LEAST + round(free * count / sum(there.values()))
         told = found.needs_you if name == "need_you" else count  # as the headline has it
-        yield Part(name, told, begins, width)
+        yield ProgressSegment(name, told, begins, width)
         begins += width
 
 
-def _beside(store: Store, index: TradeIndex, shown: Today) -> tuple[date, date]:
+def _adjacent_days(store: StoreReader, index: TradeIndex, shown: Today) -> tuple[date, date]:
     """Return the previous and the next trade date, skipping days without trades."""
     institution, day = shown.institution_lei, shown.day
     now = shown.at.astimezone(ZoneInfo(store.network.time_zone)).date()

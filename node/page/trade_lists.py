@@ -8,21 +8,21 @@ from decimal import Decimal
 from canonical.message import Role
 from canonical.result import TradeStatus
 from canonical.trade import Side
-from node.api.shown_trades import TRADES_MAX, ListedTrade, TradesAsked
-from node.api.trades import page_of_trades
-from node.clients.reading_rights import Rights
+from node.api.trade_models import TRADES_MAX, ListedTrade, TradeListQuery
+from node.api.trades import load_trade_list
+from node.clients.permissions import AccessRights
+from node.inspection.store_reader import StoreReader
 from node.inspection.trade_summary import OPEN
-from node.inspection.view import View as Store
-from node.page.sources import Sources
-from node.trade_index.asked import Search
+from node.page.sources import PageData
 from node.trade_index.index import TradeIndex
+from node.trade_index.search_query import SearchQuery
 from node.trade_index.trades import IndexedTrade
 
 _AT_ONCE = 2.0  # seconds
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class TradeLine:
     """A trade's row. ours, theirs: each side's message references. state: the key of its status text."""
 
     id: str
@@ -52,29 +52,31 @@ class Line:
 
 
 @dataclass(frozen=True, slots=True)
-class Lines:
+class TradeLines:
     """One page of trade rows, newest first. next: the `before` of the next page; None on the last."""
 
-    lines: tuple[Line, ...]
+    lines: tuple[TradeLine, ...]
     next: int | None
 
 
-async def until_whole(sources: Sources) -> None:
+async def wait_for_full_index(sources: PageData) -> None:
     """Wait until the index has all trades, so that an export misses none."""
     while not await sources.ask(lambda store, index: index.catch_up(store, _AT_ONCE).is_whole):
         pass
 
 
-def lines(rights: Rights, asked: Search, store: Store, index: TradeIndex) -> Lines:
-    """Return one page of the user's trades that match a search. Raises SearchRefusedError."""
+def search_trade_lines(
+    rights: AccessRights, asked: SearchQuery, store: StoreReader, index: TradeIndex
+) -> TradeLines:
+    """Return one page of the user's trades that match a search. Raises SearchLimitError."""
     securities = {
         code: one.name for one in store.register.now.securities for code in (one.isin, one.japan_code) if code
     }
     if rights.hears is not None:
-        return _heard(store, rights, asked, securities)
+        return _search_third_party(store, rights, asked, securities)
     found = index.search(rights.institution, asked)
     told, alone = [], {one.id for one in found.trades if one.status is TradeStatus.UNMATCHED}
-    apart = index.apart(store, rights.institution, alone) if alone else frozenset[str]()
+    apart = index.filter_near_matched(store, rights.institution, alone) if alone else frozenset[str]()
     for trade in found.trades:
         is_broker = trade.broker == rights.institution
         is_silent = (Role.BROKER if is_broker else Role.INVESTOR) not in trade.spoke
@@ -90,14 +92,16 @@ def lines(rights: Rights, asked: Search, store: Store, index: TradeIndex) -> Lin
         elif is_silent and trade.status is TradeStatus.UNMATCHED:
             line = replace(line, state="state_unanswered")
         told.append(replace(line, amount=trade.amount, since=trade.since))
-    return Lines(tuple(told), found.next)
+    return TradeLines(tuple(told), found.next)
 
 
-def _heard(store: Store, rights: Rights, asked: Search, securities: Mapping[str, str]) -> Lines:
+def _search_third_party(
+    store: StoreReader, rights: AccessRights, asked: SearchQuery, securities: Mapping[str, str]
+) -> TradeLines:
     """Search a third party's trades, by date and status only: the index does not know its view."""
     days, limit = asked.traded, min(asked.limit, TRADES_MAX)
     day = days.first if days is not None and days.first == days.last else None
-    found = page_of_trades(store, rights, TradesAsked(trade_date=day, before=asked.before, limit=limit))
+    found = load_trade_list(store, rights, TradeListQuery(trade_date=day, before=asked.before, limit=limit))
     told = []
     for trade in found.trades:
         is_wanted = not asked.statuses or trade.status in asked.statuses
@@ -106,7 +110,7 @@ def _heard(store: Store, rights: Rights, asked: Search, securities: Mapping[str,
             is_broker = trade.broker_lei == rights.institution
             other = trade.investor if is_broker else trade.broker
             told.append(_line(trade, trade.trade, other, securities, is_broker=is_broker))
-    return Lines(tuple(told), found.next)
+    return TradeLines(tuple(told), found.next)
 
 
 def _line(
@@ -116,10 +120,10 @@ def _line(
     securities: Mapping[str, str],
     *,
     is_broker: bool,
-) -> Line:
+) -> TradeLine:
     references = trade.broker_references, trade.investor_references
     ours, theirs = references if is_broker else reversed(references)
-    return Line(
+    return TradeLine(
         id=name,
         trade_date=trade.trade_date,
         settlement_date=trade.settlement_date,

@@ -6,45 +6,45 @@ from datetime import datetime
 from functools import partial
 from http import HTTPStatus
 
-from adapters.links.http.call import Call
+from adapters.links.http.call import HttpRequest
 from canonical.message import Role
 from canonical.result import Difference
-from node.api.shown_trades import ListedTrade, TradeShown
-from node.api.trades import trade_shown
-from node.clients.reading_rights import Right, Rights
-from node.desk.topic import Told
-from node.inspection.calculated import calculated_now
-from node.inspection.trades import agreed_with, corrected_by
-from node.inspection.view import View as Store
+from node.api.trade_models import ListedTrade, TradeShown
+from node.api.trades import load_trade_details
+from node.clients.permissions import AccessRights, Permission
+from node.desk.protocol import ActionStatus
+from node.inspection.calculation import calculate_trade
+from node.inspection.store_reader import StoreReader
+from node.inspection.trades import agreed_with, find_corrected
 from node.overview.break_texts import describe_deal
-from node.overview.facts import OTHER, OpenTrade
+from node.overview.day_summary import explain_trade
+from node.overview.models import Acts, TradeExplanation, Words
+from node.overview.open_trade import OTHER, OpenTrade
 from node.overview.reasons import Kind
-from node.overview.telling import why
-from node.overview.today import Acts, Why, Words
-from node.page.acts_view import ActsShown, acts_of
-from node.page.approvals_view import ProposalShown, TurnedDown, proposals_of, turned_down
-from node.page.fund_figures import Row, Sheet, place_of, row_of, sheets
-from node.page.notes_view import NotesShown, notes_of
-from node.page.sources import Sources
-from node.page.trade_story import Event, story
-from node.page.views import Reader, Shown, View
-from node.settlement.shown import Settling, settling
+from node.page.actions_view import ActionPanel, build_action_panel
+from node.page.approvals_view import ProposalCard, UnsentProposal, find_unsent_proposal, list_proposal_cards
+from node.page.fund_figures import FigureRow, FundComparison, build_figure_row, compare_funds, field_order
+from node.page.notes_view import NotesPanel, build_notes_panel
+from node.page.sources import PageData
+from node.page.trade_timeline import TimelineEvent, build_timeline
+from node.page.views import PageView, Viewer, ViewResult
+from node.settlement.fund_status import FundSettlementStatus, list_settlement_statuses
 from node.trade_index.index import TradeIndex
 
 CANDIDATES_MAX = 5
 
 
 @dataclass(frozen=True, slots=True)
-class Beside:
+class CandidateTrade:
     """A counterparty's trade that may be the same one, compared field by field, with its references."""
 
     trade: str
     references: tuple[str, ...]
-    rows: tuple[Row, ...]
+    rows: tuple[FigureRow, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class TradePage:
+class TradeScreen:
     """The data of one trade's screen.
 
     why: None for a third party. sides: the two column headings; the first is empty for the user's own side.
@@ -55,33 +55,33 @@ class TradePage:
 
     trade: ListedTrade
     title: Words
-    why: Why | None
+    why: TradeExplanation | None
     sides: tuple[str, str]
     said: tuple[bool, bool]
     withheld: bool
-    sheets: tuple[Sheet, ...]
-    beside: tuple[Beside, ...]
+    sheets: tuple[FundComparison, ...]
+    beside: tuple[CandidateTrade, ...]
     is_meant: bool
     corrects: tuple[str, ...]
-    story: tuple[Event, ...]
+    story: tuple[TimelineEvent, ...]
     also: tuple[str, ...]
-    acts: ActsShown
-    notes: NotesShown | None
-    settling: tuple[Settling, ...]
+    acts: ActionPanel
+    notes: NotesPanel | None
+    settling: tuple[FundSettlementStatus, ...]
 
     @property
-    def folded(self) -> tuple[Sheet, ...]:
+    def folded(self) -> tuple[FundComparison, ...]:
         """The funds shown with one value per figure: agreed, or stated by one side only."""
         return tuple(one for one in self.sheets if one.matched or (not all(self.said) and one.account))
 
     @property
-    def columns(self) -> tuple[Row, ...]:
+    def columns(self) -> tuple[FigureRow, ...]:
         """One row for each figure of the folded funds, for their table's header."""
         rows = {row.field: row for sheet in self.folded for row in sheet.rows}
-        return tuple(sorted(rows.values(), key=lambda row: place_of(row.field)))
+        return tuple(sorted(rows.values(), key=lambda row: field_order(row.field)))
 
     @property
-    def open(self) -> tuple[Sheet, ...]:
+    def open(self) -> tuple[FundComparison, ...]:
         """The comparisons that are shown in full, with both sides' values."""
         return tuple(sheet for sheet in self.sheets if sheet not in self.folded)
 
@@ -94,80 +94,82 @@ class TradePage:
         return next((one.offer.act for one in acts.acts), "correct" if acts.own.funds else "")
 
 
-def views(sources: Sources) -> tuple[View, ...]:
+def views(sources: PageData) -> tuple[PageView, ...]:
     """Return the view of a trade's screen."""
-    return (View("/trades/{name}", Right.TRADES, partial(_trade, sources)),)
+    return (PageView("/trades/{name}", Permission.TRADES, partial(_trade, sources)),)
 
 
-async def _trade(sources: Sources, call: Call, reader: Reader) -> Shown:
+async def _trade(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
     name, at = call.names["name"], sources.now()
 
     def question(
-        store: Store, index: TradeIndex
-    ) -> tuple[TradePage, tuple[ProposalShown, ...], TurnedDown | None] | None:
+        store: StoreReader, index: TradeIndex
+    ) -> tuple[TradeScreen, tuple[ProposalCard, ...], UnsentProposal | None] | None:
         del index
-        shown = trade_page(store, reader.rights, name, at)
+        shown = build_trade_page(store, reader.rights, name, at)
         if shown is None:
             return None
         trade = shown.trade.trade
-        waiting = proposals_of(store, reader, trade=trade)
-        return shown, waiting, turned_down(store, reader, trade, shown.acts.seen)
+        waiting = list_proposal_cards(store, reader, trade=trade)
+        return shown, waiting, find_unsent_proposal(store, reader, trade, shown.acts.seen)
 
     told = await sources.ask(question)
     if told is None:  # the same for what is not the reader's and for what there is not
-        return Shown("no_trade.html", {"name": name}, HTTPStatus.NOT_FOUND)
+        return ViewResult("no_trade.html", {"name": name}, HTTPStatus.NOT_FOUND)
     found, waiting, down = told
     acted, noted, answered = (
-        one if (one := call.asked.get(name, "")) in set(Told) else ""
+        one if (one := call.query.get(name, "")) in set(ActionStatus) else ""
         for name in ("told", "noted", "answered")
     )
-    return page_shown(found, acted=acted, noted=noted, answered=answered, waiting=waiting, down=down)
+    return show_trade_page(found, acted=acted, noted=noted, answered=answered, waiting=waiting, down=down)
 
 
-def page_shown(page: TradePage, **told: object) -> Shown:
+def show_trade_page(page: TradeScreen, **told: object) -> ViewResult:
     """Pair a trade's screen with its template. told: further values, such as an action's status."""
-    return Shown(
+    return ViewResult(
         "trade.html",
         {"page": page, "acted": "", "noted": "", "answered": "", "waiting": (), "down": None, **told},
     )
 
 
-def trade_page(store: Store, rights: Rights, name: str, at: datetime) -> TradePage | None:
+def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: datetime) -> TradeScreen | None:
     """Build the screen of the latest trade with this reference or id; None if the user may see none."""
-    shown = trade_shown(store, rights, name)
+    shown = load_trade_details(store, rights, name)
     if shown is None:
         return None
     trade, is_whole = shown.trade, rights.hears is None
     reader = Role.BROKER if rights.institution == trade.broker_lei else Role.INVESTOR
     names = {Role.BROKER: trade.broker, Role.INVESTOR: trade.investor}
     said = {Role.BROKER: shown.broker_said, Role.INVESTOR: shown.investor_said}
-    calculation = shown.calculation or (calculated_now(store, trade.trade) if is_whole else None)
+    calculation = shown.calculation or (calculate_trade(store, trade.trade) if is_whole else None)
     own = trade.broker_references if reader is Role.BROKER else trade.investor_references
-    return TradePage(
+    return TradeScreen(
         trade=trade,
         title=_title(store, trade, at),
-        why=why(store, rights.institution, trade.trade, at) if is_whole else None,
+        why=explain_trade(store, rights.institution, trade.trade, at) if is_whole else None,
         sides=("" if is_whole else names[reader], names[OTHER[reader]]),
         said=(bool(said[reader]), bool(said[OTHER[reader]])),
         withheld=any(line.withheld for one in said[OTHER[reader]] for line in one.funds),
-        sheets=tuple(sheets(shown, calculation, reader)),
+        sheets=tuple(compare_funds(shown, calculation, reader)),
         beside=tuple(_beside(store, rights, shown, reader)),
         is_meant=shown.partner is not None,
         corrects=_earlier(store, trade.trade) if is_whole and own else (),
-        story=story(store, rights, trade.trade, own) if is_whole else (),
+        story=build_timeline(store, rights, trade.trade, own) if is_whole else (),
         also=shown.also,
-        acts=acts_of(store, rights, trade.trade),
-        notes=notes_of(store, rights, trade.trade),
-        settling=settling(store.connection, rights.institution, trade.trade) if is_whole else (),
+        acts=build_action_panel(store, rights, trade.trade),
+        notes=build_notes_panel(store, rights, trade.trade),
+        settling=list_settlement_statuses(store.connection, rights.institution, trade.trade)
+        if is_whole
+        else (),
     )
 
 
-def _earlier(store: Store, trade: str) -> tuple[str, ...]:
+def _earlier(store: StoreReader, trade: str) -> tuple[str, ...]:
     """Return own messages that this trade may be meant to correct: open ones, else agreed ones."""
-    return corrected_by(store, trade) or agreed_with(store, trade)
+    return find_corrected(store, trade) or agreed_with(store, trade)
 
 
-def _title(store: Store, trade: ListedTrade, at: datetime) -> Words:
+def _title(store: StoreReader, trade: ListedTrade, at: datetime) -> Words:
     code = trade.japan_code or trade.isin or ""
     known = (one for one in store.register.now.securities if code in (one.japan_code, one.isin))
     named = next((f"{one.japan_code or one.isin} {one.name}".rstrip() for one in known), code)
@@ -187,31 +189,33 @@ def _title(store: Store, trade: ListedTrade, at: datetime) -> Words:
     return describe_deal(deal)
 
 
-def _beside(store: Store, rights: Rights, shown: TradeShown, reader: Role) -> Iterator[Beside]:
+def _beside(
+    store: StoreReader, rights: AccessRights, shown: TradeShown, reader: Role
+) -> Iterator[CandidateTrade]:
     """Yield the trades that may be the missing side of an unmatched trade."""
     partner = shown.partner
     for name in (partner.trade,) if partner is not None else shown.candidates[:CANDIDATES_MAX]:
-        other = trade_shown(store, rights, name)
+        other = load_trade_details(store, rights, name)
         if other is not None:
             is_readers = bool(shown.broker_said if reader is Role.BROKER else shown.investor_said)
             pair = (shown.trade, other.trade) if is_readers else (other.trade, shown.trade)
             references = (*other.trade.broker_references, *other.trade.investor_references)
             rows = _compared(*pair, partner.apart if partner is not None else (), reader)
-            yield Beside(other.trade.trade, references, tuple(rows))
+            yield CandidateTrade(other.trade.trade, references, tuple(rows))
 
 
 def _compared(
     yours: ListedTrade, theirs: ListedTrade, apart: Sequence[Difference], reader: Role
-) -> Iterator[Row]:
+) -> Iterator[FigureRow]:
     """Compare two trades' terms, the differing fields first."""
     for each in apart:
         values = (each.broker, each.investor) if reader is Role.BROKER else (each.investor, each.broker)
-        yield row_of(each.field, *values, {}, differs=True)
+        yield build_figure_row(each.field, *values, {}, differs=True)
     told = {each.field for each in apart}
     for field in ("instrument", "side", "quantity", "price", "trade_date", "settlement_date"):
         ours, others = _value(yours, field), _value(theirs, field)
         if field not in told:
-            yield row_of(field, ours, others, {}, differs=ours != others)
+            yield build_figure_row(field, ours, others, {}, differs=ours != others)
 
 
 def _value(trade: ListedTrade, field: str) -> str:

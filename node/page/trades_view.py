@@ -10,21 +10,21 @@ from http import HTTPStatus
 from urllib.parse import urlencode
 from zoneinfo import ZoneInfo
 
-from adapters.links.http.call import Call, Reply
+from adapters.links.http.call import HttpRequest, HttpResponse
 from canonical.result import TradeStatus
-from node.clients.reading_rights import Right, Rights
+from node.clients.permissions import AccessRights, Permission
+from node.inspection.store_reader import StoreReader
 from node.inspection.trade_summary import OPEN
-from node.inspection.view import View as Store
-from node.overview.needing import needing
-from node.page.export import Rows, exported, text
-from node.page.kept_facts import KeptFacts
-from node.page.showing import Sayings, sayings
-from node.page.sources import Sources
-from node.page.trade_lists import Line, Lines, lines, until_whole
-from node.page.views import Reader, Shown, View
-from node.trade_index.asked import TRADES_MAX, Search, SearchRefusedError, typed, typed_amount
+from node.overview.action_required import find_action_required
+from node.page.export import Rows, csv_response, text
+from node.page.facts_cache import FactsCache
+from node.page.showing import Translator, get_translator
+from node.page.sources import PageData
+from node.page.trade_lists import TradeLine, TradeLines, search_trade_lines, wait_for_full_index
+from node.page.views import PageView, Viewer, ViewResult
 from node.trade_index.cash import DateRange
 from node.trade_index.index import TradeIndex
+from node.trade_index.search_query import TRADES_MAX, SearchLimitError, SearchQuery, parse_typed_amount, typed
 
 PATH, FILE = "/trades", "/trades.csv"
 SECONDS_MAX = 0.3  # for the index to catch up
@@ -41,47 +41,49 @@ _CONDITIONS = ("reference", "security", "fund", "counterparty", *_DAYS, "settles
 FIELDS = ("words", *_CONDITIONS, "before")
 
 
-Kept = Callable[[str], KeptFacts]
+FactsCacheLookup = Callable[[str], FactsCache]
 """Returns the cache for an institution's open trades."""
 
 
-class UnclearError(Exception):
+class InvalidFilterError(Exception):
     """A search filter has an invalid value. The message is the field's name."""
 
 
 @dataclass(frozen=True, slots=True)
-class TradesPage:
+class TradeSearchPage:
     """The search screen's data. meant: the parsed search. wrong: the key of an error text.
 
     complete_from: the first day that is fully indexed; None if all are. unknown: if nothing was found, the
     words that no trade has.
     """
 
-    found: Lines
-    meant: Search
+    found: TradeLines
+    meant: SearchQuery
     complete_from: date | None = None
     wrong: str = ""
     unknown: tuple[str, ...] = ()
 
 
-def views(sources: Sources) -> tuple[View, ...]:
+def views(sources: PageData) -> tuple[PageView, ...]:
     """Return the views of the trade search and its CSV export."""
 
     @lru_cache(INSTITUTIONS_KEPT)
-    def kept(institution: str) -> KeptFacts:
+    def kept(institution: str) -> FactsCache:
         del institution
-        return KeptFacts()
+        return FactsCache()
 
     return (
-        View(PATH, Right.TRADES, partial(_trades, sources, kept), tab="trades"),
-        View(FILE, Right.TRADES, partial(_file, sources, kept)),
+        PageView(PATH, Permission.TRADES, partial(_trades, sources, kept), tab="trades"),
+        PageView(FILE, Permission.TRADES, partial(_file, sources, kept)),
     )
 
 
-async def _trades(sources: Sources, kept: Kept, call: Call, reader: Reader) -> Shown | Reply:
-    asked = {name: value for name, value in call.asked.items() if name in FIELDS and value.strip()}
-    if asked != call.asked:  # drop empty fields, so that the URL is fit to share
-        return Reply(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
+async def _trades(
+    sources: PageData, kept: FactsCacheLookup, call: HttpRequest, reader: Viewer
+) -> ViewResult | HttpResponse:
+    asked = {name: value for name, value in call.query.items() if name in FIELDS and value.strip()}
+    if asked != call.query:  # drop empty fields, so that the URL is fit to share
+        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
     found = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
     values = {
         "page": found,
@@ -93,10 +95,10 @@ async def _trades(sources: Sources, kept: Kept, call: Call, reader: Reader) -> S
         "newest": _address(PATH, {name: value for name, value in asked.items() if name != "before"}),
         "older": _address(PATH, {**asked, "before": str(found.found.next)}),
     }
-    return Shown("trades.html", values)
+    return ViewResult("trades.html", values)
 
 
-def open_trades(fund: str, counterparty: str, settles: date) -> str:
+def open_trades_url(fund: str, counterparty: str, settles: date) -> str:
     """Return the search URL for a fund's open trades that settle on a day."""
     asked = {"fund": fund, "counterparty": counterparty, "settles": settles.isoformat(), "state": "open"}
     return _address(PATH, {name: value for name, value in asked.items() if value})
@@ -107,29 +109,36 @@ def _address(path: str, asked: Mapping[str, str]) -> str:
 
 
 def _page(
-    rights: Rights, asked: Mapping[str, str], at: datetime, kept: Kept, store: Store, index: TradeIndex
-) -> TradesPage:
-    meant = Search()
+    rights: AccessRights,
+    asked: Mapping[str, str],
+    at: datetime,
+    kept: FactsCacheLookup,
+    store: StoreReader,
+    index: TradeIndex,
+) -> TradeSearchPage:
+    meant = SearchQuery()
     try:
         meant = search_of(asked, at.astimezone(ZoneInfo(store.network.time_zone)).date())
         filled = index.catch_up(store, SECONDS_MAX)
         if meant.needs_reader:
             known = kept(rights.institution)
             with known.lock:
-                meant = replace(meant, only=needing(store, index, rights.institution, at, known.facts))
-        found, unknown = lines(rights, meant, store, index), tuple[str, ...]()
+                meant = replace(
+                    meant, only=find_action_required(store, index, rights.institution, at, known.facts)
+                )
+        found, unknown = search_trade_lines(rights, meant, store, index), tuple[str, ...]()
         if not found.lines and rights.hears is None:
             typed_as = {word.lower(): word for word in _plain(asked.get("words", "")).split()}
             unknown = tuple(typed_as.get(one, one) for one in index.unknown(rights.institution, meant.words))
-        return TradesPage(found, meant, filled.complete_from, unknown=unknown)
-    except SearchRefusedError as error:
-        return TradesPage(Lines((), None), meant, wrong=f"refused_{error.reason}")
-    except UnclearError as error:
-        return TradesPage(Lines((), None), meant, wrong=f"unclear_{error}")
+        return TradeSearchPage(found, meant, filled.complete_from, unknown=unknown)
+    except SearchLimitError as error:
+        return TradeSearchPage(TradeLines((), None), meant, wrong=f"refused_{error.reason}")
+    except InvalidFilterError as error:
+        return TradeSearchPage(TradeLines((), None), meant, wrong=f"unclear_{error}")
 
 
-def search_of(asked: Mapping[str, str], today: date) -> Search:
-    """Parse URL parameters into a search. Raises SearchRefusedError, UnclearError."""
+def search_of(asked: Mapping[str, str], today: date) -> SearchQuery:
+    """Parse URL parameters into a search. Raises SearchLimitError, InvalidFilterError."""
     said = typed(asked.get("words", ""), today)
     first, last = (_day(asked, name) for name in _DAYS)
     days = [one for one in (said.traded, _range(first, last)) if one is not None]
@@ -138,10 +147,10 @@ def search_of(asked: Mapping[str, str], today: date) -> Search:
     mosts = [one for one in (said.amount_to, most) if one is not None]
     state = asked.get("state")
     if state is not None and state not in STATES:
-        raise UnclearError("state")
+        raise InvalidFilterError("state")
     before = asked.get("before", "")
     if before and not (before.isascii() and before.isdecimal() and len(before) <= DIGITS_MAX):
-        raise UnclearError("before")
+        raise InvalidFilterError("before")
     found = replace(
         said,
         reference=asked.get("reference", ""),
@@ -167,15 +176,15 @@ def _day(asked: Mapping[str, str], name: str) -> date | None:
     try:
         return date.fromisoformat(asked[name]) if name in asked else None
     except ValueError:
-        raise UnclearError("day") from None
+        raise InvalidFilterError("day") from None
 
 
 def _amount(asked: Mapping[str, str], name: str) -> Decimal | None:
     if name not in asked:
         return None
-    amount = typed_amount(asked[name])
+    amount = parse_typed_amount(asked[name])
     if amount is None:
-        raise UnclearError("amount")
+        raise InvalidFilterError("amount")
     return amount
 
 
@@ -184,31 +193,35 @@ def _plain(text: str) -> str:
     return unicodedata.normalize("NFKC", text)
 
 
-async def _file(sources: Sources, kept: Kept, call: Call, reader: Reader) -> Shown | Reply:
+async def _file(
+    sources: PageData, kept: FactsCacheLookup, call: HttpRequest, reader: Viewer
+) -> ViewResult | HttpResponse:
     asked, say = (
-        {name: value for name, value in call.asked.items() if name in FIELDS},
-        sayings(reader.language),
+        {name: value for name, value in call.query.items() if name in FIELDS},
+        get_translator(reader.language),
     )
     first = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
     if first.wrong:
-        return Reply(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
-    return exported(
+        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
+    return csv_response(
         "trades", say.texts["trades_columns"].split("|"), _rows(sources, reader.rights, first.meant, say)
     )
 
 
-async def _rows(sources: Sources, rights: Rights, asked: Search, say: Sayings) -> AsyncIterator[Rows]:
+async def _rows(
+    sources: PageData, rights: AccessRights, asked: SearchQuery, say: Translator
+) -> AsyncIterator[Rows]:
     before: int | None = asked.before
-    await until_whole(sources)
+    await wait_for_full_index(sources)
     while True:
         some = replace(asked, before=before, limit=TRADES_MAX)
-        found = await sources.ask(partial(lines, rights, some))
+        found = await sources.ask(partial(search_trade_lines, rights, some))
         yield [_row(line, say) for line in found.lines]
         if (before := found.next) is None:
             return
 
 
-def _row(line: Line, say: Sayings) -> list[object]:
+def _row(line: TradeLine, say: Translator) -> list[object]:
     """A trade as cells. Figures are plain, so that a spreadsheet counts with them."""
     return [
         line.trade_date.isoformat(),

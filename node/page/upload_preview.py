@@ -12,13 +12,13 @@ from zoneinfo import ZoneInfo
 from adapters.formats.delimited.grid import GridRow
 from canonical.amounts import plain
 from canonical.problems import Problem
-from node.clients.refusal_log import latest_rejection
+from node.clients.rejection_log import latest_rejection
 from node.clients.staff import staff_name
-from node.inspection.view import View as Store
-from node.mappings.meanings import examples
-from node.overview.mistakes import mistake
-from node.page.showing import Sayings
-from node.page.views import Shown
+from node.inspection.store_reader import StoreReader
+from node.mappings.column_guess import format_examples
+from node.overview.japanese_problems import translate_problem
+from node.page.showing import Translator
+from node.page.views import ViewResult
 from node.sheets.changes import Outcome, PreviewedTrade
 from node.sheets.findings import Finding
 from node.sheets.meanings import IGNORED, QUANTITY_OF, label_of
@@ -33,9 +33,9 @@ from node.sheets.preview import Preview
 from node.sheets.questions import Question, Scope
 from node.sheets.summary import Total, sum_by_side
 from node.sheets.table import TableColumn, column_letter
-from node.trade_index.asked import Search
 from node.trade_index.cash import DateRange
 from node.trade_index.index import TradeIndex
+from node.trade_index.search_query import SearchQuery
 
 QUESTIONS_SHOWN_MAX: Final = 500  # the rest follow on the next screen
 _INDEX_SECONDS: Final = 0.5
@@ -43,7 +43,7 @@ _AMOUNTS: Final = ("gross", "commission", "consumption_tax", "fees", "accrued", 
 _ORDER: Final = tuple(Outcome)
 
 
-class ShownTrade(NamedTuple):
+class PreviewEntry(NamedTuple):
     """An uploaded trade with its warnings. rejection: why the node rejected it when last sent."""
 
     trade: PreviewedTrade
@@ -62,17 +62,22 @@ class PreviewPage:
     """An upload as the page shows it. trades: those that need the reader stand first."""
 
     preview: Preview
-    trades: tuple[ShownTrade, ...]
+    trades: tuple[PreviewEntry, ...]
     institutions: Mapping[str, str]
 
-    def show(self, *, shows_all: bool = False, **values: object) -> Shown:
+    def show(self, *, shows_all: bool = False, **values: object) -> ViewResult:
         """Return the questions while any are open or `shows_all` is set, and else the preview."""
         preview = self.preview
         asks = preview.layout is not None and (shows_all or preview.questions or preview.has_column_errors)
         defaults = {"name": "", "sent": "", "proposal": None, "answered": "", "shows_all": shows_all}
-        helpers = {"describe": describe, "letter": column_letter, "number": _number, "samples": examples}
+        helpers = {
+            "describe": describe,
+            "letter": column_letter,
+            "number": _number,
+            "samples": format_examples,
+        }
         template = "upload_questions.html" if asks and not values.get("proposal") else "upload_preview.html"
-        return Shown(template, {**defaults, **helpers, **values, "page": self, "preview": preview})
+        return ViewResult(template, {**defaults, **helpers, **values, "page": self, "preview": preview})
 
     @property
     def totals(self) -> tuple[Total, ...]:
@@ -103,7 +108,7 @@ class PreviewPage:
         meanings = self.preview.layout.meanings if self.preview.layout else {}
         return [one.name or one.letter for one, _ in self.columns() if meanings[one.index] == IGNORED]
 
-    def meaning(self, say: Sayings, index: int) -> str:
+    def meaning(self, say: Translator, index: int) -> str:
         """Return the label of a column's meaning."""
         meaning = self.preview.layout.meanings[index] if self.preview.layout else IGNORED
         if meaning.startswith(QUANTITY_OF):
@@ -117,20 +122,20 @@ class PreviewPage:
 
 
 def build_page(
-    store: Store, index: TradeIndex, institution: str, preview: Preview, at: datetime
+    store: StoreReader, index: TradeIndex, institution: str, preview: Preview, at: datetime
 ) -> PreviewPage:
     """Add the warnings to a preview, and order its trades."""
     network, today = store.register.now, at.astimezone(ZoneInfo(store.network.time_zone)).date()
-    recent = Search(traded=DateRange(today - timedelta(days=RECENT_DAYS), today + timedelta(days=1)))
+    recent = SearchQuery(traded=DateRange(today - timedelta(days=RECENT_DAYS), today + timedelta(days=1)))
     if preview.trades:
         index.catch_up(store, _INDEX_SECONDS)
-    trades = islice(index.every(institution, recent), RECENT_TRADES_MAX if preview.trades else 0)
+    trades = islice(index.search_all(institution, recent), RECENT_TRADES_MAX if preview.trades else 0)
     own = collect_trades(trades, network.by_lei[institution].role)
     orders = Counter(one.after.order for one in preview.sending if one.after is not None)
     shown = []
     for trade in preview.trades:
         if trade.after is None or trade.outcome in (Outcome.SENT, Outcome.SKIP):
-            shown.append(ShownTrade(trade))
+            shown.append(PreviewEntry(trade))
             continue
         warnings = [*trade.draft.warnings, *find_warnings(trade.after, network, institution, own, today)]
         if trade.outcome is Outcome.NEW and trade.question is None:
@@ -138,7 +143,7 @@ def build_page(
         if trade.after.order and orders[trade.after.order] > 1:
             warnings.append(Finding("order_twice", values={"order": trade.after.order}))
         rejection = latest_rejection(store.connection, staff_name(institution), trade.after.reference)
-        shown.append(ShownTrade(trade, tuple(warnings), rejection))
+        shown.append(PreviewEntry(trade, tuple(warnings), rejection))
     shown.sort(key=lambda one: (_ORDER.index(one.trade.outcome), not one.warnings))
     return PreviewPage(preview, tuple(shown), {one.lei: one.name for one in network.institutions})
 
@@ -151,11 +156,11 @@ def _number(value: Decimal | None) -> str:
     return "" if value is None else f"{Decimal(plain(value)):,f}".replace("-", "−")
 
 
-def describe(say: Sayings, finding: Finding | Problem) -> str:
+def describe(say: Translator, finding: Finding | Problem) -> str:
     """Return the text of a finding or a problem in the reader's language."""
     problem = finding if isinstance(finding, Problem) else finding.problem
     if problem is not None:
-        return mistake(problem) if say.language == "ja" else problem.text
+        return translate_problem(problem) if say.language == "ja" else problem.text
     assert isinstance(finding, Finding)
     values = {name: _number(one) if isinstance(one, Decimal) else one for name, one in finding.values.items()}
     if "meaning" in values:

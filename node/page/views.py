@@ -3,7 +3,7 @@
 Each view module declares its views like this:
 
     def views(sources: Sources) -> tuple[View, ...]:
-        return (View("/cash", Right.CASH, partial(_cash, sources), tab="cash"),)
+        return (PageView("/cash", Permission.CASH, partial(_cash, sources), tab="cash"),)
 """
 
 from collections.abc import Awaitable, Callable, Mapping
@@ -11,16 +11,16 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any
 
-from adapters.links.http.call import Call, Reply
-from node.clients.reading_rights import Right, Rights
-from node.people.person import Person
+from adapters.links.http.call import HttpRequest, HttpResponse
+from node.clients.permissions import AccessRights, Permission
+from node.people.user import User
 
 
 @dataclass(frozen=True, slots=True)
-class Reader:
+class Viewer:
     """The user behind a page request, with the page's language and the CSRF token for its forms."""
 
-    person: Person
+    person: User
     language: str
     token: str = ""
 
@@ -30,13 +30,13 @@ class Reader:
         return self.person.full_name
 
     @property
-    def rights(self) -> Rights:
+    def rights(self) -> AccessRights:
         """The user's rights."""
         return self.person.rights
 
 
 @dataclass(frozen=True, slots=True)
-class Shown:
+class ViewResult:
     """A view's result: a template and its values. The site adds the common layout."""
 
     template: str
@@ -45,18 +45,18 @@ class Shown:
 
 
 @dataclass(frozen=True, slots=True)
-class View:
+class PageView:
     """A GET path of the page and its handler. right: needed to open it; None for any signed-in user.
 
     tab: the text key of its navigation tab; empty for none. seconds_max: the handler's time limit.
     """
 
     path: str
-    right: Right | None
-    handler: Callable[[Call, Reader], Awaitable[Shown | Reply]]
+    right: Permission | None
+    handler: Callable[[HttpRequest, Viewer], Awaitable[ViewResult | HttpResponse]]
     tab: str = ""
     seconds_max: float = 30.0
 
-    def is_open_to(self, person: Person) -> bool:
+    def is_open_to(self, person: User) -> bool:
         """Return whether a user may open the view."""
         return self.right is None or person.may(self.right)

@@ -3,26 +3,26 @@
 from collections.abc import Collection, Iterator
 
 from adapters.errors import YakujoError
-from adapters.links.http.server import Listening
-from node.people.proxy import Proxy
+from adapters.links.http.server import ListenAddress
+from node.people.proxy import AuthProxy
 from node.people.roster import Entries
 from node.setup.page_settings import PageSettings
 
 
-def page_faults(page: PageSettings) -> Iterator[str]:
+def find_page_problems(page: PageSettings) -> Iterator[str]:
     """Yield a message for each certificate or proxy secret of the page that cannot be used."""
     try:
-        Listening(page.host, page.port, page.certificate_file, page.key_file).tls()
+        ListenAddress(page.host, page.port, page.certificate_file, page.key_file).tls()
     except ValueError as error:
         yield f"[page]: {error}"
     try:
         if page.proxy is not None:
-            Proxy(page.proxy)
+            AuthProxy(page.proxy)
     except YakujoError as error:
         yield f"[page.proxy]: {error}"
 
 
-def blind(entries: Entries, served: Collection[str]) -> Iterator[str]:
+def find_unserved_users(entries: Entries, served: Collection[str]) -> Iterator[str]:
     """Yield a warning for each user whose institution is not among the LEIs that this SP serves."""
     for name, entry in entries.items():
         lei = entry.person.rights.institution

@@ -7,10 +7,10 @@ from typing import Annotated, Literal
 from pydantic import Field, model_validator
 
 from canonical.identifiers import Lei
-from node.clients.reading_rights import PageRole
+from node.clients.permissions import PageRole
 from node.people.passwords import HASHED
-from node.setup.settings import NodeSettings, Settings, SettingsError, settings_file
-from node.setup.toml_folder import hidden
+from node.setup.settings import NodeSettings, SettingsError, SettingsModel, load_settings_file
+from node.setup.toml_folder import find_listing_error
 
 FOLDER = "people"
 NAME = r"[a-z0-9][a-z0-9._@+-]{0,127}"
@@ -18,7 +18,7 @@ _REMEDY = "write up to 128 small letters, digits and . _ - + @, such as tanaka o
 Language = Literal["en", "ja"]
 
 
-class PersonSettings(Settings):
+class PersonSettings(SettingsModel):
     """One person, who signs in by the name of the file, without .toml.
 
     institution: the LEI of the employer, whose trades the person sees. client: instead of it, the name of a
@@ -47,19 +47,19 @@ class PersonSettings(Settings):
         return self
 
 
-def people_of(settings: NodeSettings) -> tuple[dict[str, PersonSettings], list[str]]:
+def load_user_settings(settings: NodeSettings) -> tuple[dict[str, PersonSettings], list[str]]:
     """Return the valid user settings by name, and the errors of the invalid files.
 
     The files are taken as they were when the node's settings were read.
     """
     people, faults = dict[str, PersonSettings](), list[str]()
-    for file, said in settings.people_files.items():
+    for file, said in settings.user_files.items():
         try:
             _check_name(file.stem)
-            people[file.stem] = settings_file(file, PersonSettings, said)
+            people[file.stem] = load_settings_file(file, PersonSettings, said)
         except SettingsError as error:
             faults += str(error).splitlines()
-    if settings.file is not None and (fault := hidden(settings.file.parent / FOLDER)):
+    if settings.file is not None and (fault := find_listing_error(settings.file.parent / FOLDER)):
         faults.append(fault)
     return people, faults
 
@@ -69,7 +69,7 @@ def fold_name(name: str) -> str:
     return name.lower() if name.isascii() else name
 
 
-def person_file(folder: Path, name: str) -> Path:
+def user_file(folder: Path, name: str) -> Path:
     """Return the path of a user's settings file. Raises SettingsError for an invalid name."""
     _check_name(name)
     return folder / FOLDER / f"{name}.toml"

@@ -28,7 +28,7 @@ class Origin:
         return self.scheme == "https"
 
 
-def origins_of(page: PageSettings) -> tuple[Origin, ...]:
+def list_origins(page: PageSettings) -> tuple[Origin, ...]:
     """List the page's allowed origins. The first is the one to show to users."""
     scheme = "https" if page.certificate_file else "http"
     is_here = is_loopback(page.host) or page.host in EVERYWHERE

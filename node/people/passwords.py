@@ -22,7 +22,7 @@ _MEMORY_MAX = 256 * 1024 * 1024
 
 
 @dataclass(frozen=True, slots=True)
-class Cost:
+class ScryptCost:
     """Parameters of scrypt. ln: binary logarithm of the rounds. r: block size. p: parallelism."""
 
     ln: int = 15
@@ -30,27 +30,27 @@ class Cost:
     p: int = 3
 
 
-USUAL = Cost()
+DEFAULT_COST = ScryptCost()
 
 
-def hash_of(password: str, cost: Cost = USUAL) -> str:
+def hash_password(password: str, cost: ScryptCost = DEFAULT_COST) -> str:
     """Hash a password with a random salt, in the form that a user's settings file holds."""
     salt = secrets.token_bytes(16)
     found = _derived(password, salt, cost)
     return f"$scrypt$ln={cost.ln},r={cost.r},p={cost.p}${_text(salt)}${_text(found)}"
 
 
-def is_password(password: str, kept: str) -> bool:
+def verify_password(password: str, kept: str) -> bool:
     """Return whether a password matches a stored hash."""
     match = _FORM.fullmatch(kept)
     if match is None or len(password) > CHARACTERS_MAX:
         return False
     ln, r, p, salt, digest = match.groups()
-    found = _derived(password, _bytes(salt), Cost(int(ln), int(r), int(p)))
+    found = _derived(password, _bytes(salt), ScryptCost(int(ln), int(r), int(p)))
     return hmac.compare_digest(found, _bytes(digest))
 
 
-def _derived(password: str, salt: bytes, cost: Cost) -> bytes:
+def _derived(password: str, salt: bytes, cost: ScryptCost) -> bytes:
     rounds = 1 << cost.ln
     plain = unicodedata.normalize("NFKC", password).encode("utf-8", "replace")  # however it was typed
     return hashlib.scrypt(plain, salt=salt, n=rounds, r=cost.r, p=cost.p, maxmem=_MEMORY_MAX, dklen=32)

@@ -4,26 +4,26 @@ import hmac
 from collections.abc import Mapping
 from ipaddress import ip_address
 
-from adapters.secret_files import secret_text_in
+from adapters.secret_files import read_secret_text
 from node.people.files import fold_name
 from node.setup.page_settings import ProxySettings
 
 
-class Proxy:
+class AuthProxy:
     """A sign-in proxy, trusted by its IP address and a shared secret. Raises SecretFileError."""
 
     def __init__(self, settings: ProxySettings) -> None:
         self.sign_out_url = settings.sign_out_url
         self._settings = settings
-        self._secret = secret_text_in(settings.secret_file).encode()
+        self._secret = read_secret_text(settings.secret_file).encode()
 
-    def named(self, headers: Mapping[str, str], peer: str) -> str:
+    def user_name(self, headers: Mapping[str, str], peer: str) -> str:
         """Return the user whom the proxy signed in; empty if none, or if the sender is untrusted."""
         if not self._is_from(headers, peer):
             return ""
         return fold_name(headers.get(self._settings.name_header, "").strip(" \t"))
 
-    def address_behind(self, headers: Mapping[str, str], peer: str) -> str:
+    def client_address(self, headers: Mapping[str, str], peer: str) -> str:
         """Return the browser's IP address as forwarded by the trusted proxy, or else the peer's."""
         last = headers.get("X-Forwarded-For", "").rpartition(",")[2].strip()
         try:

@@ -13,23 +13,23 @@ from typing import Any
 from pydantic import TypeAdapter, ValidationError
 
 from adapters.errors import YakujoError
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 from node.base.private_file import write_private
-from node.clients.canonical_client import client_of
-from node.clients.reading_rights import Staff, rights_of
+from node.clients.canonical_client import build_client
+from node.clients.permissions import StaffMember, get_access_rights
 from node.network.network_file import Network
-from node.people.files import PersonSettings, people_of
-from node.people.person import Person
+from node.people.files import PersonSettings, load_user_settings
+from node.people.user import User
 from node.setup.settings import ClientSettings, NodeSettings, SettingsError
 
 SIGN_INS = "sign-ins"
 ROSTER_FILE = "people.json"
 
 
-class Entry(PrintedModel):
+class RosterEntry(OutputModel):
     """A user who may sign in. password: its hash. second_factor: whether a TOTP code is needed."""
 
-    person: Person
+    person: User
     password: str | None = None
     second_factor: bool = False
 
@@ -37,20 +37,20 @@ class Entry(PrintedModel):
     def mark(self) -> str:
         """A digest of the user's rights and credentials. A session ends when this changes."""
         counts = self.model_dump(mode="json", exclude={"person": {"name", "full_name", "language"}})
-        return hashlib.sha256(json.dumps(_in_order(counts), sort_keys=True).encode()).hexdigest()[:16]
+        return hashlib.sha256(json.dumps(_sort_lists(counts), sort_keys=True).encode()).hexdigest()[:16]
 
 
-Entries = Mapping[str, Entry]
-_WRITTEN = TypeAdapter(dict[str, Entry])
+Entries = Mapping[str, RosterEntry]
+_WRITTEN = TypeAdapter(dict[str, RosterEntry])
 
 
-def roster_of(settings: NodeSettings, network: Network) -> tuple[dict[str, Entry], list[str]]:
+def build_roster(settings: NodeSettings, network: Network) -> tuple[dict[str, RosterEntry], list[str]]:
     """Build the roster entries by name from the user files; also return the invalid files' errors."""
-    people, faults = people_of(settings)
-    entries, clients = dict[str, Entry](), {client.name: client for client in settings.clients}
+    people, faults = load_user_settings(settings)
+    entries, clients = dict[str, RosterEntry](), {client.name: client for client in settings.clients}
     for name, one in people.items():
         try:
-            entries[name] = Entry(
+            entries[name] = RosterEntry(
                 person=_person(name, one, settings, clients, network),
                 password=one.password,
                 second_factor=one.second_factor,
@@ -66,21 +66,21 @@ def _person(
     settings: NodeSettings,
     clients: Mapping[str, ClientSettings],
     network: Network,
-) -> Person:
+) -> User:
     client = None
     if one.client is not None:
         if one.client not in clients:
             raise SettingsError(f"client: there is no {one.client} in clients/")
-        client = client_of(clients[one.client], network, settings.provider_bic)
+        client = build_client(clients[one.client], network, settings.provider_bic)
     elif one.institution is not None and one.institution not in network.by_lei:
         raise SettingsError(
             f"institution: {one.institution} is not in this network, as far as this node knows"
         )
     shown = frozenset(settings.page.operators_see if settings.page else ())
-    return Person(
+    return User(
         name=name,
         full_name=one.full_name,
-        rights=rights_of(Staff(one.roles, one.institution or "", client, shown)),
+        rights=get_access_rights(StaffMember(one.roles, one.institution or "", client, shown)),
         roles=one.roles,
         language=one.language,
     )
@@ -105,14 +105,14 @@ class Roster:
             self._read = (0, 0), {}
         return self._read[1]
 
-    def take_over(self, entries: Entries) -> None:
+    def replace_entries(self, entries: Entries) -> None:
         """Replace the roster: only these users may sign in from now on."""
         self._file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         write_private(self._file, _WRITTEN.dump_json(dict(entries)))
 
 
-def _in_order(tree: Any) -> Any:
+def _sort_lists(tree: Any) -> Any:
     """Sort all lists in a JSON tree, because they came from sets."""
     if isinstance(tree, dict):
-        return {name: _in_order(value) for name, value in tree.items()}
+        return {name: _sort_lists(value) for name, value in tree.items()}
     return sorted(map(str, tree)) if isinstance(tree, list) else tree

@@ -13,7 +13,7 @@ from typing import Literal
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
 from node.base import cbor
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 from node.ledger.block import BlockInvalidError
 from node.ledger.block_header import open_header
 from node.ledger.checkpoint import (
@@ -21,21 +21,21 @@ from node.ledger.checkpoint import (
     CheckpointInvalidError,
     NoteSignature,
     VerifierKey,
-    member_cosigned_at,
     member_key,
     network_origin,
     parse_checkpoint,
+    verify_member_cosignature,
 )
 from node.ledger.entry import EntryInvalidError, EntryKind, UnknownEntry, decode_entry
-from node.ledger.tree import PathInvalidError, entry_leaf, root_of_inclusion
+from node.ledger.tree import MerklePathError, entry_leaf, root_of_inclusion
 from node.network.network_file import Network
-from node.proofs.keys import KnownKeys, known_keys
+from node.proofs.keys import TrustedKeys, derive_trusted_keys
 from node.proofs.proof import MemberKey, Proof, ProofFault, ProofInvalidError
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
-class Cosigner(PrintedModel):
+class Cosigner(OutputModel):
     """A member that signed a proof's root. counted: its key is trusted, so the signature counts."""
 
     sp: str
@@ -43,7 +43,7 @@ class Cosigner(PrintedModel):
     counted: bool
 
 
-class Verdict(PrintedModel):
+class ProofVerdict(OutputModel):
     """The facts that a valid proof establishes about a ledger entry.
 
     network_id, root, digest: hexadecimal. digest: the entry's SHA-256. block, index: its place in the blocks
@@ -68,7 +68,7 @@ class Verdict(PrintedModel):
     needed: int
 
 
-class Refutation(PrintedModel):
+class Refutation(OutputModel):
     """The printed result for an invalid proof, with a reason code and an explanation."""
 
     holds: Literal[False] = False
@@ -78,14 +78,14 @@ class Refutation(PrintedModel):
 
 def verify(
     proof: Proof, network: Network, *, vkeys: Sequence[VerifierKey] = (), at_least: int | None = None
-) -> Verdict:
+) -> ProofVerdict:
     """Verify a proof offline and return what it establishes. Raises ProofInvalidError if it is invalid.
 
     at_least: the signatures required, by default a majority of the members with known keys. Raises
-    StrangeKeyError for a vkey that does not belong to this network.
+    NonMemberKeyError for a vkey that does not belong to this network.
     """
     _check_network(proof, network)
-    known = known_keys(network, proof.acts, vkeys)
+    known = derive_trusted_keys(network, proof.acts, vkeys)
     checkpoint, lines = _checkpoint(proof, network)
     used = [_key_of(checkpoint, line, proof.keys) for line in lines]
     cosigners = tuple(_cosigner(checkpoint, line, key, known) for line, key in zip(lines, used, strict=True))
@@ -94,7 +94,7 @@ def verify(
         raise ProofInvalidError(ProofFault.FORM, "the proof contains a key that signed nothing in it")
     needed = len(known.current) // 2 + 1 if at_least is None else at_least
     _check_members(cosigners, known, needed)
-    return Verdict(
+    return ProofVerdict(
         network=network.name,
         network_id=network.id.hex(),
         position=proof.position,
@@ -129,7 +129,7 @@ def _checkpoint(proof: Proof, network: Network) -> tuple[Checkpoint, tuple[NoteS
         root = root_of_inclusion(leaf, proof.position, checkpoint.size, proof.path)
     except CheckpointInvalidError as error:
         raise ProofInvalidError(ProofFault.FORM, str(error)) from error
-    except PathInvalidError as error:
+    except MerklePathError as error:
         raise ProofInvalidError(
             ProofFault.ROOT, f"the proof of position {proof.position}: {error}"
         ) from error
@@ -157,10 +157,10 @@ def _key_of(checkpoint: Checkpoint, line: NoteSignature, keys: Sequence[MemberKe
     )
 
 
-def _cosigner(checkpoint: Checkpoint, line: NoteSignature, key: MemberKey, known: KnownKeys) -> Cosigner:
+def _cosigner(checkpoint: Checkpoint, line: NoteSignature, key: MemberKey, known: TrustedKeys) -> Cosigner:
     public = Ed25519PublicKey.from_public_bytes(key.public)
     try:
-        time = _EPOCH + timedelta(seconds=member_cosigned_at(checkpoint, line, key.sp, public))
+        time = _EPOCH + timedelta(seconds=verify_member_cosignature(checkpoint, line, key.sp, public))
     except CheckpointInvalidError as error:
         raise ProofInvalidError(ProofFault.SIGNATURE, str(error)) from error
     except OverflowError as error:
@@ -170,7 +170,7 @@ def _cosigner(checkpoint: Checkpoint, line: NoteSignature, key: MemberKey, known
     return Cosigner(sp=key.sp, time=time, counted=key.public in known.current.get(key.sp, ()))
 
 
-def _author(proof: Proof, known: KnownKeys) -> tuple[datetime | None, tuple[MemberKey, ...]]:
+def _author(proof: Proof, known: TrustedKeys) -> tuple[datetime | None, tuple[MemberKey, ...]]:
     """When the SP says that it made the block, and the key by which it does; nothing without a header."""
     if not proof.header:
         return None, ()
@@ -189,20 +189,20 @@ def _author(proof: Proof, known: KnownKeys) -> tuple[datetime | None, tuple[Memb
     return time if author.public in known.ever.get(proof.sp, ()) else None, (author,)
 
 
-def _check_members(cosigners: Sequence[Cosigner], known: KnownKeys, needed: int) -> None:
+def _check_members(cosigners: Sequence[Cosigner], known: TrustedKeys, needed: int) -> None:
     counted = sorted({each.sp for each in cosigners if each.counted})
     if len(counted) >= needed:
         return
     others = sorted({each.sp for each in cosigners} - set(counted))
-    hint = f"; {listed(others)} signed with keys that are not known: name them if you know better"
+    hint = f"; {join_names(others)} signed with keys that are not known: name them if you know better"
     raise ProofInvalidError(
         ProofFault.MEMBERS,
-        f"of those whose keys are known, {listed(counted)} signed the root, and {needed} of "
-        f"{listed(sorted(known.current))} must have{hint if others else ''}",
+        f"of those whose keys are known, {join_names(counted)} signed the root, and {needed} of "
+        f"{join_names(sorted(known.current))} must have{hint if others else ''}",
     )
 
 
-def listed(names: Sequence[str]) -> str:
+def join_names(names: Sequence[str]) -> str:
     """Join names as "a, b and c"; "nobody" if there are none."""
     if len(names) < 2:  # noqa: PLR2004 - one name, or none
         return "".join(names) or "nobody"

@@ -1,6 +1,6 @@
 """Reveal one proven entry to an outsider, by disclosing the key of that message alone.
 
-The key decrypts no other entry (node.sealing.sealing). AES-GCM does not commit to its key, so an entry's
+The key decrypts no other entry (node.sealing.cipher). AES-GCM does not commit to its key, so an entry's
 author could search for a second key that gives another text. The plaintext must therefore be a submission or
 attestation in canonical form, correctly padded: two key streams would have to agree in every byte that the
 form fixes, starting with the first thirteen, and be valid in the rest.
@@ -18,15 +18,15 @@ from pydantic import Field, TypeAdapter
 from canonical.base import Canonical
 from canonical.encoding import canonical_bytes, from_canonical_bytes
 from canonical.submission import SUBMISSION, Submission
-from node.base.printed import PrintedModel
-from node.casework.word import WORD, Word
+from node.base.output_model import OutputModel
+from node.casework.trade_note import TRADE_NOTE, TradeNoteRecord
 from node.contracts.attestation import ATTESTATION, Attestation
 from node.ledger.entry import ActEntry, EntryInvalidError, EntryKind, SealedEntry, decode_entry
-from node.network.act import ActInvalidError, Agreement, decode_act
-from node.proofs.check import Verdict
+from node.network.act import ActInvalidError, DocumentAgreement, decode_act
+from node.proofs.check import ProofVerdict
 from node.proofs.proof import Proof
-from node.sealing.document import Opening
-from node.sealing.sealing import DaySecret, SealingError, open_sealed
+from node.sealing.cipher import DaySecret, EncryptionError, decrypt_entry
+from node.sealing.document import DocumentDisclosure
 
 SEALED = ("sealed", "attestation")  # the encrypted kinds of entry, as a verdict names them
 Hash = Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
@@ -46,13 +46,13 @@ class Disclosure(Canonical):
     key: Hash = Field(repr=False)
 
 
-class DisclosedVerdict(Verdict):
+class DisclosedVerdict(ProofVerdict):
     """A valid proof's verdict, with the disclosed content of its entry in `said`."""
 
     said: dict[str, Any]
 
 
-class FalseDisclosure(PrintedModel):
+class DisclosureFailure(OutputModel):
     """The printed result when a proof is valid, but the disclosure does not decrypt its entry."""
 
     holds: Literal[False] = False
@@ -73,7 +73,7 @@ def disclose(raw: bytes, sp: str, position: int, secret: DaySecret) -> Disclosur
     )
 
 
-def sealed_with(raw: bytes) -> bytes:
+def read_key_id(raw: bytes) -> bytes:
     """Return the id of the day secret that encrypts an entry. Raises DisclosureInvalidError."""
     return _sealed(raw).key_id
 
@@ -91,7 +91,7 @@ def read_disclosure(raw: bytes) -> Disclosure:
         raise DisclosureInvalidError("this is not a disclosure, or it was altered") from error
 
 
-def disclosed(proof: Proof, disclosure: Disclosure) -> Submission | Attestation | Word:
+def decrypt_proven_entry(proof: Proof, disclosure: Disclosure) -> Submission | Attestation | TradeNoteRecord:
     """Decrypt a proof's entry with a disclosure. Raises DisclosureInvalidError."""
     same = (disclosure.network, disclosure.position) == (proof.network.hex(), proof.position)
     if not same or disclosure.entry != hashlib.sha256(proof.entry).hexdigest():
@@ -103,7 +103,7 @@ def disclosed(proof: Proof, disclosure: Disclosure) -> Submission | Attestation 
     return _opened(entry, proof.sp, cast(DaySecret, one))
 
 
-def with_said(verdict: Verdict, said: dict[str, Any]) -> DisclosedVerdict:
+def attach_content(verdict: ProofVerdict, said: dict[str, Any]) -> DisclosedVerdict:
     """Return a proof's verdict, extended with the disclosed content of its entry."""
     return DisclosedVerdict(**verdict.model_dump(), said=said)
 
@@ -130,15 +130,15 @@ def _sealed(raw: bytes) -> SealedEntry:
     return entry
 
 
-def _opened(entry: SealedEntry, sp: str, secret: DaySecret) -> Submission | Attestation | Word:
+def _opened(entry: SealedEntry, sp: str, secret: DaySecret) -> Submission | Attestation | TradeNoteRecord:
     try:
-        plaintext = open_sealed(entry, secret, sp)
+        plaintext = decrypt_entry(entry, secret, sp)
         if entry.kind is EntryKind.ATTESTATION:
             return from_canonical_bytes(ATTESTATION, plaintext)
         if entry.kind is EntryKind.WORD:
-            return from_canonical_bytes(WORD, plaintext)
+            return from_canonical_bytes(TRADE_NOTE, plaintext)
         return from_canonical_bytes(SUBMISSION, plaintext)
-    except SealingError as error:
+    except EncryptionError as error:
         raise DisclosureInvalidError("the key in it does not open the entry: it was altered") from error
     except ValueError as error:
         raise DisclosureInvalidError(
@@ -146,12 +146,12 @@ def _opened(entry: SealedEntry, sp: str, secret: DaySecret) -> Submission | Atte
         ) from error
 
 
-def said_by(proof: Proof, raw: bytes) -> dict[str, Any]:
+def read_proven_content(proof: Proof, raw: bytes) -> dict[str, Any]:
     """Return a proven entry's content, using a disclosure or document. Raises DisclosureInvalidError."""
     try:
-        opening = Opening.from_bytes(raw)
+        opening = DocumentDisclosure.from_bytes(raw)
     except ValueError:
-        return _data(disclosed(proof, read_disclosure(raw)))
+        return _data(decrypt_proven_entry(proof, read_disclosure(raw)))
     act = _joint(proof.entry)
     try:
         document = opening.document(proof.network)
@@ -163,13 +163,13 @@ def said_by(proof: Proof, raw: bytes) -> dict[str, Any]:
     return {"act": _data(act), "about": document.about.value, "text": text}
 
 
-def _joint(raw: bytes) -> Agreement:
+def _joint(raw: bytes) -> DocumentAgreement:
     try:
         entry = decode_entry(raw)
         act = decode_act(entry.act) if isinstance(entry, ActEntry) else None
     except (EntryInvalidError, ActInvalidError) as error:
         raise DisclosureInvalidError(str(error)) from error
-    if not isinstance(act, Agreement):
+    if not isinstance(act, DocumentAgreement):
         raise DisclosureInvalidError("the proven entry is not an act that names a document")
     return act
 

@@ -13,15 +13,15 @@ from typing import NamedTuple
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
 from node.base import cbor
-from node.inspection.trade_trace import NotFoundError
-from node.keys.node_keys import signing_public_key
-from node.ledger.block import archived_block
+from node.inspection.trade_trace import TraceNotFoundError
+from node.keys.node_keys import parse_signing_key
+from node.ledger.block import parse_archived_block
 from node.ledger.block_header import open_header, signed_header
 from node.ledger.checkpoint import (
     Checkpoint,
-    Note,
-    NoteInvalidError,
     NoteSignature,
+    SignedNote,
+    SignedNoteError,
     cosigner,
     encode_note,
     member_key,
@@ -31,12 +31,12 @@ from node.ledger.checkpoint import (
 from node.ledger.entry import CheckpointEntry, decode_entry
 from node.ledger.tree import TreeDamagedError, inclusion_path
 from node.network.network_file import Network
-from node.proofs.check import Verdict, verify
+from node.proofs.check import ProofVerdict, verify
 from node.proofs.proof import MemberKey, Proof, ProofFault, ProofInvalidError
-from node.register.register import Register
-from node.register.stored import stored_register
+from node.register.replay import load_network_state
+from node.register.state import NetworkState
 from node.store import archive_table
-from node.store.store import StoreError, each
+from node.store.store import StoreError, fetch_all
 
 SIZES_MAX = 1_000  # how many checkpoints behind an entry are looked at: some minutes of traffic
 TRIED_MAX = 5
@@ -52,7 +52,7 @@ _VOTES = (
 )
 
 
-class NotCoveredError(NotFoundError):
+class NotCoveredError(TraceNotFoundError):
     """Raised when no root signed by enough members covers the entry yet."""
 
     def __init__(self, position: int) -> None:
@@ -62,14 +62,14 @@ class NotCoveredError(NotFoundError):
         )
 
 
-class Proven(NamedTuple):
+class VerifiedProof(NamedTuple):
     """A proof, with the verdict from verifying it."""
 
     proof: Proof
-    verdict: Verdict
+    verdict: ProofVerdict
 
 
-class Stored(NamedTuple):
+class ArchivedEntry(NamedTuple):
     """An archived entry and the whole block that holds it. place: its index in the block, from 0."""
 
     entry: bytes
@@ -77,18 +77,19 @@ class Stored(NamedTuple):
     block: bytes
 
 
-def prove(connection: sqlite3.Connection, network: Network, position: int) -> Proven:
+def prove(connection: sqlite3.Connection, network: Network, position: int) -> VerifiedProof:
     """Build and verify the inclusion proof of the entry at a position.
 
-    Raises NotFoundError if there is no such entry, NotCoveredError, or StoreError if the store is damaged.
+    Raises TraceNotFoundError if there is no such entry, NotCoveredError, or StoreError if the store is
+    damaged.
     """
-    register = stored_register(connection, network)
+    register = load_network_state(connection, network)
     stored = stored_entry(connection, position)
     for size in _sizes(connection, register, position):
         try:
             proof = _proof(connection, register, position, stored, size)
-            return Proven(proof, verify(proof, network))
-        except NoteInvalidError:  # signed only with keys no longer known
+            return VerifiedProof(proof, verify(proof, network))
+        except SignedNoteError:  # signed only with keys no longer known
             continue
         except ProofInvalidError as error:
             if error.reason is not ProofFault.MEMBERS:
@@ -98,19 +99,19 @@ def prove(connection: sqlite3.Connection, network: Network, position: int) -> Pr
     raise NotCoveredError(position)
 
 
-def stored_entry(connection: sqlite3.Connection, position: int) -> Stored:
-    """Read the entry at a position from the archive, with its block. Raises NotFoundError."""
+def stored_entry(connection: sqlite3.Connection, position: int) -> ArchivedEntry:
+    """Read the entry at a position from the archive, with its block. Raises TraceNotFoundError."""
     for first, block in archive_table.block_holding(connection, position):
         entries = cbor.decode_byte_strings(block)[1:]
         if position - first < len(entries):
-            return Stored(entries[position - first], position - first, block)
-    raise NotFoundError(f"there is no position {position} on this node's ledger yet: check the number")
+            return ArchivedEntry(entries[position - first], position - first, block)
+    raise TraceNotFoundError(f"there is no position {position} on this node's ledger yet: check the number")
 
 
 def _proof(
-    connection: sqlite3.Connection, register: Register, position: int, stored: Stored, size: int
+    connection: sqlite3.Connection, register: NetworkState, position: int, stored: ArchivedEntry, size: int
 ) -> Proof:
-    block = archived_block(stored.block)
+    block = parse_archived_block(stored.block)
     note = merge_checkpoints(_notes(connection, size))
     checkpoint, lines = parse_checkpoint(note)
     signers = {line.name.removeprefix(f"{checkpoint.origin}/") for line in lines}
@@ -127,14 +128,14 @@ def _proof(
         keys=(),
         acts=tuple(_blocks_with_votes(connection, size)),
     )
-    keys = {sp: [signing_public_key(key) for key in register.past_keys(sp)] for sp in {*signers, block.sp}}
-    return with_keys(bare, keys)
+    keys = {sp: [parse_signing_key(key) for key in register.past_keys(sp)] for sp in {*signers, block.sp}}
+    return attach_keys(bare, keys)
 
 
-def _sizes(connection: sqlite3.Connection, register: Register, position: int) -> list[int]:
+def _sizes(connection: sqlite3.Connection, register: NetworkState, position: int) -> list[int]:
     """The sizes of signed checkpoints over a position, best first: by how many members, then the smallest."""
     found: list[tuple[int, int]] = []
-    for size, names in each(connection, _SIZES, position, SIZES_MAX):
+    for size, names in fetch_all(connection, _SIZES, position, SIZES_MAX):
         members = register.at(size).signing_keys
         missing = len(members.keys() - set(json.loads(names)))
         if missing == 0:
@@ -146,7 +147,7 @@ def _sizes(connection: sqlite3.Connection, register: Register, position: int) ->
 def _notes(connection: sqlite3.Connection, size: int) -> Iterator[bytes]:
     """What the members have signed of a size, all in the same words."""
     query = "SELECT position FROM checkpoint WHERE size = ? AND agrees = 1 ORDER BY position"
-    for (position,) in each(connection, query, size):
+    for (position,) in fetch_all(connection, query, size):
         entry = decode_entry(stored_entry(connection, position).entry)
         assert isinstance(entry, CheckpointEntry), "the store has noted it as one"
         yield entry.note
@@ -154,7 +155,7 @@ def _notes(connection: sqlite3.Connection, size: int) -> Iterator[bytes]:
 
 def _blocks_with_votes(connection: sqlite3.Connection, size: int) -> list[bytes]:
     """The blocks before a size in which members have voted on who is one, in order."""
-    positions = [position for (position,) in each(connection, _VOTES, size)]
+    positions = [position for (position,) in fetch_all(connection, _VOTES, size)]
     return list(dict.fromkeys(stored_entry(connection, position).block for position in positions))
 
 
@@ -164,11 +165,11 @@ def _damaged(position: int, error: Exception) -> StoreError:
     )
 
 
-def with_keys(proof: Proof, keys: Mapping[str, Iterable[Ed25519PublicKey]]) -> Proof:
+def attach_keys(proof: Proof, keys: Mapping[str, Iterable[Ed25519PublicKey]]) -> Proof:
     """Return `proof` with the keys that signed its parts. keys: all that each SP has ever had.
 
     Cosignatures by other keys are dropped. Raises CheckpointInvalidError or BlockInvalidError for an invalid
-    checkpoint or header, and NoteInvalidError if no cosignature remains.
+    checkpoint or header, and SignedNoteError if no cosignature remains.
     """
     checkpoint, lines = parse_checkpoint(proof.checkpoint)
     signers = [(line, _signer(checkpoint, line, keys)) for line in lines]
@@ -178,7 +179,7 @@ def with_keys(proof: Proof, keys: Mapping[str, Iterable[Ed25519PublicKey]]) -> P
         _, author = open_header(proof.header, keys.get(proof.sp, ()))
         used.add(MemberKey(proof.sp, author.public_bytes_raw()))
     ordered = tuple(sorted(used, key=lambda key: (key.sp, key.public)))
-    return replace(proof, checkpoint=encode_note(Note(checkpoint.text, kept)), keys=ordered)
+    return replace(proof, checkpoint=encode_note(SignedNote(checkpoint.text, kept)), keys=ordered)
 
 
 def _signer(

@@ -11,7 +11,7 @@ import datetime
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from node.keys.node_keys import signing_public_key
+from node.keys.node_keys import parse_signing_key
 from node.ledger.block import SP_NAME, Block, BlockInvalidError, open_block
 from node.ledger.checkpoint import SignatureKind, VerifierKey, network_origin
 from node.ledger.entry import ActEntry, EntryInvalidError, decode_entry
@@ -21,43 +21,45 @@ from node.network.act import (
     RemoveMember,
     ReplaceMemberKey,
     SetQuorum,
-    Withdraw,
+    WithdrawVote,
     decode_act,
 )
 from node.network.network_file import Network
 from node.proofs.proof import ProofFault, ProofInvalidError
-from node.register.register import ActRefusedError, Register
+from node.register.state import ActRejectedError, NetworkState
 
-MembershipAct = AdmitMember | RemoveMember | ReplaceMemberKey | SetQuorum | Withdraw
+MembershipAct = AdmitMember | RemoveMember | ReplaceMemberKey | SetQuorum | WithdrawVote
 """The acts that determine membership: votes on members, keys and quorums, and their withdrawal."""
 _ANY_DAY = datetime.date.min  # it does not matter to a vote
 
 
-class StrangeKeyError(ValueError):
+class NonMemberKeyError(ValueError):
     """Raised when a key given by the verifier cannot belong to a member of this network."""
 
 
 @dataclass(frozen=True, slots=True)
-class KnownKeys:
+class TrustedKeys:
     """The 32-byte public keys that a verifier trusts, by SP. ever: includes members' former keys."""
 
     current: Mapping[str, frozenset[bytes]]
     ever: Mapping[str, frozenset[bytes]]
 
 
-def known_keys(network: Network, acts: Iterable[bytes], vkeys: Sequence[VerifierKey] = ()) -> KnownKeys:
+def derive_trusted_keys(
+    network: Network, acts: Iterable[bytes], vkeys: Sequence[VerifierKey] = ()
+) -> TrustedKeys:
     """Derive the trusted keys from the network file, the blocks of votes in `acts`, and `vkeys`.
 
     The blocks must be in ledger order. Raises ProofInvalidError if one is not signed by a member of its time,
-    and StrangeKeyError for a vkey that does not belong to this network.
+    and NonMemberKeyError for a vkey that does not belong to this network.
     """
     told = _told(network, vkeys)
-    register = Register(network)
+    register = NetworkState(network)
     for number, raw in enumerate(acts):
         _vote(register, number, raw)
     current = {sp: frozenset({key.public_bytes_raw()}) for sp, key in register.signing_keys.items()}
     ever = {sp: _raw(register.past_keys(sp)) for sp in current}
-    return KnownKeys({**current, **told}, {**ever, **told})
+    return TrustedKeys({**current, **told}, {**ever, **told})
 
 
 def _told(network: Network, vkeys: Sequence[VerifierKey]) -> dict[str, frozenset[bytes]]:
@@ -67,14 +69,16 @@ def _told(network: Network, vkeys: Sequence[VerifierKey]) -> dict[str, frozenset
     for key in vkeys:
         sp = key.name.removeprefix(prefix)
         if not key.name.startswith(prefix) or not SP_NAME.fullmatch(sp):
-            raise StrangeKeyError(f"{key.name} is not a member of this network: their names are {prefix}<sp>")
+            raise NonMemberKeyError(
+                f"{key.name} is not a member of this network: their names are {prefix}<sp>"
+            )
         if key.kind is not SignatureKind.COSIGNATURE:
-            raise StrangeKeyError(f"the key of {key.name} is not for cosignatures: ask {sp} for that one")
+            raise NonMemberKeyError(f"the key of {key.name} is not for cosignatures: ask {sp} for that one")
         told[sp] = told.get(sp, frozenset()) | {key.public.public_bytes_raw()}
     return told
 
 
-def _vote(register: Register, number: int, raw: bytes) -> None:
+def _vote(register: NetworkState, number: int, raw: bytes) -> None:
     """Count the votes in one block. What does not count on the ledger does not count here."""
     try:
         block = open_block(raw, register.signing_keys, register.id)
@@ -85,7 +89,7 @@ def _vote(register: Register, number: int, raw: bytes) -> None:
     for act in _votes(block):
         try:
             register.apply(block.sp, act, number, _ANY_DAY)
-        except ActRefusedError:
+        except ActRejectedError:
             continue
 
 
@@ -103,4 +107,4 @@ def _votes(block: Block) -> list[MembershipAct]:
 
 
 def _raw(keys: Iterable[str]) -> frozenset[bytes]:
-    return frozenset(signing_public_key(key).public_bytes_raw() for key in keys)
+    return frozenset(parse_signing_key(key).public_bytes_raw() for key in keys)

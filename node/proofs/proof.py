@@ -17,7 +17,7 @@ from enum import StrEnum
 from typing import NoReturn
 
 from node.base import cbor
-from node.ledger.checkpoint import NoteInvalidError, from_base64
+from node.ledger.checkpoint import SignedNoteError, from_base64
 
 PROOF_BYTES_MAX = 16 * 1024 * 1024
 EXTRA_VERSION = 1
@@ -101,7 +101,7 @@ def read_proof(raw: bytes) -> Proof:
         proof = _proof(head.decode("ascii").split("\n"), checkpoint)
     except UnicodeDecodeError:
         _refuse("there is a character above the checkpoint that is not ASCII")
-    except (NoteInvalidError, cbor.CborInvalidError) as error:
+    except (SignedNoteError, cbor.CborInvalidError) as error:
         _refuse(str(error))
     if write_proof(proof) != raw:
         _refuse("it is not in its one byte form")
@@ -124,7 +124,7 @@ def _proof(lines: list[str], checkpoint: bytes) -> Proof:
 def _hash(line: str, number: int) -> bytes:
     try:
         return from_base64(line)
-    except NoteInvalidError:
+    except SignedNoteError:
         _refuse(f"line {number} is not a hash in base64")
 
 

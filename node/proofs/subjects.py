@@ -10,33 +10,33 @@ from typing import NamedTuple
 
 from canonical.result import Result
 from canonical.submission import SUBMISSION, Submission
-from node.governance.act_submission import SubmissionError
-from node.governance.decisions import proposal_of
-from node.inspection.trade_trace import NUMBER, NotFoundError, as_text, trace
-from node.inspection.view import View
+from node.governance.act_submission import ActSubmissionError
+from node.governance.decisions import find_proposal
+from node.inspection.store_reader import StoreReader
+from node.inspection.trade_trace import NUMBER, TraceNotFoundError, escape_non_utf8, trace
 from node.keys.keyring import KeyRing
-from node.network.act_words import in_words
-from node.proofs.attested_places import attestations_of
-from node.register.stored import stored_register
-from node.store import outcome_table, said_table
+from node.network.act_descriptions import describe_act
+from node.proofs.attestation_lookup import find_attestations
+from node.register.replay import load_network_state
+from node.store import decrypted_table, outcome_table
 
 
-class Subject(NamedTuple):
+class ProofSubject(NamedTuple):
     """The position of a ledger entry to prove. what: its description."""
 
     position: int
     what: str
 
 
-def subjects(view: View, asked: str, ring: KeyRing | None) -> list[Subject]:
+def find_subjects(view: StoreReader, asked: str, ring: KeyRing | None) -> list[ProofSubject]:
     """Find the ledger entries that the query `asked` names. ring: keys for finding attestations, or None.
 
-    Raises NotFoundError if nothing matches, or none of it is on the ledger.
+    Raises TraceNotFoundError if nothing matches, or none of it is on the ledger.
     """
-    asked = as_text(asked)
+    asked = escape_non_utf8(asked)
     kind, _, number = asked.partition(":")
     if kind == "position" and NUMBER.fullmatch(number):
-        return [Subject(int(number), _said(view, int(number)) or "")]
+        return [ProofSubject(int(number), _said(view, int(number)) or "")]
     if kind == "decision":
         return _words(view, number)
     if isinstance(result := outcome_table.find(view.connection, asked), Result):
@@ -49,32 +49,32 @@ def subjects(view: View, asked: str, ring: KeyRing | None) -> list[Subject]:
             last = [one for one in traced.results if one.trade == trade][-1]
             found |= _attested(view, ring, last)
     if not found:
-        raise NotFoundError(f"the ledger has nothing about {asked!r}: see `yakujo trace {asked}`")
-    return [Subject(*one) for one in sorted(found.items())]
+        raise TraceNotFoundError(f"the ledger has nothing about {asked!r}: see `yakujo trace {asked}`")
+    return [ProofSubject(*one) for one in sorted(found.items())]
 
 
-def _words(view: View, prefix: str) -> list[Subject]:
+def _words(view: StoreReader, prefix: str) -> list[ProofSubject]:
     """What members or institutions have said for a decision, each where it stands."""
     try:
-        found = proposal_of(stored_register(view.connection, view.network), prefix)
-    except SubmissionError as error:
-        raise NotFoundError(str(error)) from error
-    words = sorted((position, f"{by}: {in_words(found.act)}") for by, position in found.said.items())
-    return [Subject(*one) for one in words]
+        found = find_proposal(load_network_state(view.connection, view.network), prefix)
+    except ActSubmissionError as error:
+        raise TraceNotFoundError(str(error)) from error
+    words = sorted((position, f"{by}: {describe_act(found.act)}") for by, position in found.said.items())
+    return [ProofSubject(*one) for one in words]
 
 
-def _attested(view: View, ring: KeyRing | None, result: Result) -> dict[int, str]:
+def _attested(view: StoreReader, ring: KeyRing | None, result: Result) -> dict[int, str]:
     if ring is None:
         return {}
-    register = stored_register(view.connection, view.network)
-    places = attestations_of(view.connection, register, ring, result.position)
+    register = load_network_state(view.connection, view.network)
+    places = find_attestations(view.connection, register, ring, result.position)
     told = f"the result {result.status.value} of trade {result.trade}, decided at position {result.position}"
     return {place.position: f"{place.sp} attests {told}" for place in places}
 
 
-def _said(view: View, position: int) -> str | None:
+def _said(view: StoreReader, position: int) -> str | None:
     """What was said at a position; None where this node has read nothing there."""
-    for _, sender, _, fault, text, *_ in said_table.rows_at(view.connection, position):
+    for _, sender, _, fault, text, *_ in decrypted_table.rows_at(view.connection, position):
         if fault is not None:
             return f"a submission that does not count: {fault}"
         return f"{view.name_of(sender)}: {', '.join(_messages(SUBMISSION.validate_json(text)))}"

@@ -1,8 +1,8 @@
 """Publish the outbox to the ledger, with at most two blocks unconfirmed (not yet read back).
 
-outbox      the queue of entries, encrypted when their block is built
-flights     builds and signs blocks from the outbox
-under_way   stores the unconfirmed blocks
-publisher   publishes blocks until the ledger has them
-origins     records in each block, for this node only, which clients sent its messages
+outbox               the queue of entries, encrypted when their block is built
+block_builder        builds and signs blocks from the outbox
+unconfirmed_blocks   stores the unconfirmed blocks
+publisher            publishes blocks until the ledger has them
+origins              records in each block, for this node only, which clients sent its messages
 """

@@ -5,15 +5,15 @@ import sqlite3
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from node.history.fate import keep_origins, origins_of
+from node.history.message_state import encode_origins, store_origins
 from node.ledger.block import Block
 from node.ledger.entry import EntryInvalidError, EntryKind, OriginEntry, decode_entry, encode_entry
-from node.sealing.own_boxes import SUITE, OwnBoxes
+from node.sealing.self_encryption import SUITE, SelfCipher
 
 BYTES_MAX = 256 * 1024  # beside the largest message there is room for it in a block
 
 
-class Carried(NamedTuple):
+class CarriedSubmission(NamedTuple):
     """A submission in a block, with its parties. day: of the secret that encrypts it."""
 
     sender: str
@@ -23,13 +23,15 @@ class Carried(NamedTuple):
     body: bytes
 
 
-class Origins:
+class OriginRecorder:
     """Writes and reads the encrypted entries that name a block's sending clients. Writer thread only."""
 
-    def __init__(self, boxes: OwnBoxes) -> None:
+    def __init__(self, boxes: SelfCipher) -> None:
         self._boxes = boxes
 
-    def entries(self, connection: sqlite3.Connection, carried: Iterable[Carried]) -> list[bytes]:
+    def build_entries(
+        self, connection: sqlite3.Connection, carried: Iterable[CarriedSubmission]
+    ) -> list[bytes]:
         """Return entries naming the clients behind these submissions: one per day, none if no client.
 
         There is one encrypted box per secret in use, so they reveal no more about senders than the secrets
@@ -41,7 +43,7 @@ class Origins:
         for in_short in (False, True):
             days: dict[datetime.date, list[bytes]] = {}
             for (sender, _, _, day), bodies in alike.items():
-                content = origins_of(connection, bodies, in_short=in_short)
+                content = encode_origins(connection, bodies, in_short=in_short)
                 box = self._boxes.closed(sender, day, content) if content is not None else None
                 if box is not None:
                     days.setdefault(day, []).append(box)
@@ -49,7 +51,7 @@ class Origins:
                 return [encode_entry(OriginEntry(SUITE, day, tuple(boxes))) for day, boxes in days.items()]
         return []
 
-    def learn(self, connection: sqlite3.Connection, block: Block) -> None:
+    def restore_from(self, connection: sqlite3.Connection, block: Block) -> None:
         """Store the senders recorded in one of this node's own blocks."""
         for raw in block.entries:
             if raw[1:2] != bytes([EntryKind.ORIGIN]):
@@ -61,4 +63,4 @@ class Origins:
             if isinstance(entry, OriginEntry) and entry.suite == SUITE:
                 for box in entry.boxes:
                     if (content := self._boxes.opened(entry.day, box)) is not None:
-                        keep_origins(connection, content, block.time)
+                        store_origins(connection, content, block.time)

@@ -4,7 +4,7 @@ A relationship's first message of the day waits until its day secret is on the l
 sides use the first. Other senders carry on meanwhile. Attestations jump the queue, or at a peak no result
 would be released until all earlier messages were on the ledger.
 
-OwnSubmissions saves parsing this node's own submissions again when they come back from the ledger.
+OwnSubmissionCache saves parsing this node's own submissions again when they come back from the ledger.
 """
 
 import datetime
@@ -16,13 +16,13 @@ from typing import Final, NamedTuple
 
 from canonical.encoding import canonical_bytes, digest_of_bytes
 from canonical.submission import ReadSubmission, Submission
-from node.ledger.block import leading_that_fit
+from node.ledger.block import count_fitting_entries
 from node.ledger.entry import ActEntry, Entry, EntryKind, encode_entry
-from node.publishing.origins import Carried, Origins
-from node.publishing.under_way import take_off
-from node.sealing.day_secrets import DaySecrets, Relationship
-from node.sealing.sealing import seal
-from node.store.store import each
+from node.publishing.origins import CarriedSubmission, OriginRecorder
+from node.publishing.unconfirmed_blocks import detach_rows
+from node.sealing.cipher import encrypt_entry
+from node.sealing.day_secrets import DaySecrets, PartyPair
+from node.store.store import fetch_all
 
 ENTRIES_PER_BLOCK_MAX = 200
 KEPT_MAX: Final = 1_000  # own submissions: what waits longer is read like that of others
@@ -36,7 +36,7 @@ _ATTESTATIONS = f"{_ROWS} WHERE kind = 'attestation' ORDER BY id LIMIT ?"
 
 
 @dataclass(frozen=True, slots=True)
-class Selected:
+class BlockContents:
     """The entries selected for the next block.
 
     ids: their outbox rows, in order. is_followed: another block may be built before this one is read back.
@@ -58,11 +58,11 @@ class _Row(NamedTuple):
 
 
 class _Sealed(NamedTuple):
-    """An entry for a row. carried: the submission in it, where it is one. is_followed: see Selected."""
+    """An entry for a row. carried: the submission in it, where it is one. is_followed: see BlockContents."""
 
     id: int
     entry: bytes
-    carried: Carried | None = None
+    carried: CarriedSubmission | None = None
     is_followed: bool = True
 
 
@@ -70,26 +70,26 @@ class Outbox:
     """Turns queued rows into ledger entries. today: gives the business day. Writer thread only."""
 
     def __init__(
-        self, sp: str, secrets: DaySecrets, today: Callable[[], datetime.date], origins: Origins
+        self, sp: str, secrets: DaySecrets, today: Callable[[], datetime.date], origins: OriginRecorder
     ) -> None:
         self.sp = sp
         self._secrets = secrets
         self._today = today
         self._origins = origins
 
-    def next_entries(self, connection: sqlite3.Connection, but: Collection[int] = ()) -> Selected | None:
+    def next_entries(self, connection: sqlite3.Connection, but: Collection[int] = ()) -> BlockContents | None:
         """Select the next block's entries; None if none is ready. but: rows already in a block."""
         day, sealed = self._today(), list[_Sealed]()
-        missing, held = dict[Relationship, None](), set[str]()
+        missing, held = dict[PartyPair, None](), set[str]()
         for row in _waiting(connection):
             if row.id in but or row.sender in held:
                 continue
-            if row.sender and not self._secrets.speaks_for(row.sender):
+            if row.sender and not self._secrets.acts_for(row.sender):
                 continue  # the delegation has ended, or is still to come: it waits, and holds up nobody
             if row.kind == "act":  # alone in its block: proofs of who is a member carry whole blocks
                 if sealed:
                     break
-                return Selected((row.body,), (row.id,))
+                return BlockContents((row.body,), (row.id,))
             found = self._sealed(row, day)
             if found is None:
                 missing[row.broker, row.investor] = None
@@ -99,24 +99,24 @@ class Outbox:
             if len(sealed) == ENTRIES_PER_BLOCK_MAX:
                 break
         sealed = self._attestations_first(connection, day, sealed, but)
-        made = [self._secrets.made(*relationship, day) for relationship in missing]
+        made = [self._secrets.create_entry(*relationship, day) for relationship in missing]
         carried = (one.carried for one in sealed if one.carried is not None)
         entries = [
             *(encode_entry(entry) for entry in made if entry),
-            *self._origins.entries(connection, carried),  # also of some that the block has no room for
+            *self._origins.build_entries(connection, carried),  # also of some that the block has no room for
             *(one.entry for one in sealed),
         ]
-        count = leading_that_fit(entries)
+        count = count_fitting_entries(entries)
         ids = tuple(one.id for one in sealed[: max(0, count - len(entries) + len(sealed))])
         is_followed = bool(ids) and not missing and all(one.is_followed for one in sealed)
-        return Selected(tuple(entries[:count]), ids, is_followed) if entries else None
+        return BlockContents(tuple(entries[:count]), ids, is_followed) if entries else None
 
     def _attestations_first(
         self, connection: sqlite3.Connection, day: datetime.date, sealed: list[_Sealed], but: Collection[int]
     ) -> list[_Sealed]:
         """The same behind the attestations that wait, wherever they stand: a full block has room for them."""
         others = {one.id: one for one in sealed}
-        rows = (_Row(*row) for row in each(connection, _ATTESTATIONS, ENTRIES_PER_BLOCK_MAX))
+        rows = (_Row(*row) for row in fetch_all(connection, _ATTESTATIONS, ENTRIES_PER_BLOCK_MAX))
         first = [others.pop(row.id, None) or self._sealed(row, day) for row in rows if row.id not in but]
         return [*filter(None, first), *others.values()]
 
@@ -127,20 +127,20 @@ class Outbox:
         if row.kind in _OF_ENTRIES:
             secret = self._secrets.by_id(row.key_id)
             assert secret is not None, "what is attested was opened with a secret that is still there"
-            entry = encode_entry(seal(secret, self.sp, row.body, _OF_ENTRIES[row.kind]))
+            entry = encode_entry(encrypt_entry(secret, self.sp, row.body, _OF_ENTRIES[row.kind]))
             return _Sealed(row.id, entry)
-        secret = self._secrets.to_seal(row.broker, row.investor, day)
+        secret = self._secrets.current_secret(row.broker, row.investor, day)
         if secret is None:
             return None
         if row.kind in _BESIDE:
-            return _Sealed(row.id, encode_entry(seal(secret, self.sp, row.body, _BESIDE[row.kind])))
-        carried = Carried(row.sender, row.broker, row.investor, secret.day, row.body)
-        return _Sealed(row.id, encode_entry(seal(secret, self.sp, row.body)), carried)
+            return _Sealed(row.id, encode_entry(encrypt_entry(secret, self.sp, row.body, _BESIDE[row.kind])))
+        carried = CarriedSubmission(row.sender, row.broker, row.investor, secret.day, row.body)
+        return _Sealed(row.id, encode_entry(encrypt_entry(secret, self.sp, row.body)), carried)
 
 
 def _waiting(connection: sqlite3.Connection) -> Iterator[_Row]:
     after = 0
-    while rows := each(connection, _AFTER, after, ENTRIES_PER_BLOCK_MAX):
+    while rows := fetch_all(connection, _AFTER, after, ENTRIES_PER_BLOCK_MAX):
         yield from (_Row(*row) for row in rows)
         after = rows[-1][0]
 
@@ -156,12 +156,14 @@ def queue_public(connection: sqlite3.Connection, entry: Entry) -> None:
 def is_queued(connection: sqlite3.Connection, entry: Entry) -> bool:
     """Return whether a public entry is already in the outbox."""
     body = encode_entry(entry)
-    return bool(each(connection, "SELECT 1 FROM outbox WHERE sender = '' AND body = ? LIMIT 1", body))
+    return bool(fetch_all(connection, "SELECT 1 FROM outbox WHERE sender = '' AND body = ? LIMIT 1", body))
 
 
 def has_more_than(connection: sqlite3.Connection, sender: str, count: int) -> bool:
     """Return whether an institution has more than `count` rows in the outbox."""
-    return bool(each(connection, "SELECT 1 FROM outbox WHERE sender = ? LIMIT 1 OFFSET ?", sender, count))
+    return bool(
+        fetch_all(connection, "SELECT 1 FROM outbox WHERE sender = ? LIMIT 1 OFFSET ?", sender, count)
+    )
 
 
 def queue_submission(
@@ -174,7 +176,7 @@ def queue_submission(
     )
 
 
-def queue_beside(
+def queue_casework(
     connection: sqlite3.Connection, kind: str, content: bytes, sender: str, broker: str, investor: str
 ) -> None:
     """Queue a trade note (kind "word") or a user action (kind "deed") of `sender` for the ledger.
@@ -202,20 +204,20 @@ def queue_attestation(
     )
 
 
-def canonical_form(submission: Submission) -> tuple[bytes, tuple[str, ...]]:
+def serialize_submission(submission: Submission) -> tuple[bytes, tuple[str, ...]]:
     """Return a submission's canonical bytes and the digests of its messages."""
     messages = [canonical_bytes(message) for message in submission.messages]
     rest = canonical_bytes(submission, "messages")
     return b'{"messages":[%b],%b' % (b",".join(messages), rest[1:]), tuple(map(digest_of_bytes, messages))
 
 
-class OwnSubmissions:
+class OwnSubmissionCache:
     """Cache of this node's parsed submissions, keyed by their exact bytes. Writer thread only."""
 
     def __init__(self) -> None:
         self._kept: dict[bytes, ReadSubmission] = {}
 
-    def keep(self, plaintext: bytes, submission: Submission, digests: Sequence[str]) -> None:
+    def add(self, plaintext: bytes, submission: Submission, digests: Sequence[str]) -> None:
         """Cache a submission that was put into the outbox, evicting the oldest beyond KEPT_MAX."""
         self._kept[plaintext] = ReadSubmission(submission, tuple(digests))
         if len(self._kept) > KEPT_MAX:
@@ -229,7 +231,9 @@ class OwnSubmissions:
 def remove_rows(connection: sqlite3.Connection, rows: Collection[int]) -> list[bytes]:
     """Remove rows that are on the ledger, and return the submissions among them."""
     query = "DELETE FROM outbox WHERE id IN (SELECT value FROM json_each(?)) RETURNING kind, body"
-    return [body for kind, body in each(connection, query, json.dumps(list(rows))) if kind == "submission"]
+    return [
+        body for kind, body in fetch_all(connection, query, json.dumps(list(rows))) if kind == "submission"
+    ]
 
 
 def remove_published_by(connection: sqlite3.Connection, sp: str) -> None:
@@ -241,7 +245,7 @@ def remove_published_by(connection: sqlite3.Connection, sp: str) -> None:
 
 def remove_with_keys(connection: sqlite3.Connection, key_ids: Collection[bytes]) -> None:
     """Remove the attestations queued under these day secrets, also from unconfirmed blocks' row lists."""
-    take_off(connection, key_ids)
+    detach_rows(connection, key_ids)
     connection.executemany("DELETE FROM outbox WHERE key_id = ?", [(key_id,) for key_id in key_ids])
 
 

@@ -21,15 +21,15 @@ import structlog
 
 from adapters.errors import YakujoError
 from node.base.exit_codes import STOPPED
-from node.history.after_restore import tell_the_rest, told_by_now
-from node.history.fate import left_here, mark_ordered, read_lost_again
+from node.history.after_restore import mark_delivered_so_far, release_unconfirmed_deliveries
+from node.history.message_state import list_unpublished, mark_ordered, requeue_lost_messages
 from node.ledger.block import Block, head_digest
 from node.ledger.ledger import Ledger, LedgerUnavailableError
-from node.publishing.flights import Flight, Flights, is_worth_a_second
-from node.publishing.origins import Origins
+from node.publishing.block_builder import BlockBuilder, UnconfirmedBlock, is_second_block_worthwhile
+from node.publishing.origins import OriginRecorder
 from node.publishing.outbox import remove_published_by, remove_rows
-from node.publishing.under_way import forget_used, land
-from node.store.store import Store, drop_setting, setting
+from node.publishing.unconfirmed_blocks import confirm_block, drop_stale_blocks
+from node.store.store import Store, drop_setting, read_setting
 
 RESTORING = "restoring"  # the setting that `yakujo restore` leaves
 
@@ -42,14 +42,14 @@ log = structlog.get_logger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class Landed:
+class BlockReceipt:
     """Notice that own blocks up to `seq` were read back. following: a block built meanwhile."""
 
     seq: int
-    following: Flight | None
+    following: UnconfirmedBlock | None
 
 
-class Landings:
+class BlockReceipts:
     """Notifies the publisher that its blocks are archived. Event loop only.
 
     last: the number of the last archived block. news: set whenever another is archived.
@@ -58,16 +58,16 @@ class Landings:
     def __init__(self) -> None:
         self.last = 0
         self.news = asyncio.Event()
-        self._made = list[Flight]()
+        self._made = list[UnconfirmedBlock]()
 
-    def tell(self, landed: Landed) -> None:
+    def tell(self, landed: BlockReceipt) -> None:
         """Report an archived block, once the transaction that archives it is on disk."""
         self.last = landed.seq
         if landed.following is not None:
             self._made.append(landed.following)
         self.news.set()
 
-    def left_of(self, flights: Sequence[Flight]) -> tuple[Flight, ...]:
+    def filter_unconfirmed(self, flights: Sequence[UnconfirmedBlock]) -> tuple[UnconfirmedBlock, ...]:
         """Return the given blocks that are still unconfirmed, plus any built meanwhile."""
         # What the publisher knows comes last: it may have been signed anew since it was made.
         known = {flight.seq: flight for flight in (*self._made, *flights) if flight.seq > self.last}
@@ -81,10 +81,10 @@ class ForeignBlockError(YakujoError):
     exit_code = STOPPED
 
 
-MakeFlight = Callable[[sqlite3.Connection], Flight | None]
+MakeFlight = Callable[[sqlite3.Connection], UnconfirmedBlock | None]
 
 
-class OwnBlocks:
+class OwnBlockTracker:
     """Handles this node's own blocks as they are read back. Writer thread only, except `follow_with`."""
 
     def __init__(self, sp: str) -> None:
@@ -92,7 +92,7 @@ class OwnBlocks:
         self._is_restoring = False
         self._landed: int | None = None
         self._next: MakeFlight | None = None
-        self._origins: Origins | None = None
+        self._origins: OriginRecorder | None = None
         self._today = 0
 
     def follow_with(self, make: MakeFlight) -> None:
@@ -104,7 +104,7 @@ class OwnBlocks:
         """Whether a restored node is still replaying blocks that its predecessor had read."""
         return self._is_restoring
 
-    def read_origins(self, origins: Origins, today: int) -> None:
+    def read_origins(self, origins: OriginRecorder, today: int) -> None:
         """From now on, recover the sending clients recorded in a predecessor's blocks.
 
         today: when the business day began, in microseconds since 1970.
@@ -113,32 +113,32 @@ class OwnBlocks:
 
     def begin(self, connection: sqlite3.Connection) -> None:
         """Load from the store whether a restore is in progress."""
-        self._is_restoring = setting(connection, RESTORING) is not None
+        self._is_restoring = read_setting(connection, RESTORING) is not None
 
-    def is_live(self, connection: sqlite3.Connection) -> None:
+    def finish_restore(self, connection: sqlite3.Connection) -> None:
         """End a restore, if any: drop what was published, and requeue lost messages and deliveries."""
         if self._is_restoring:
             remove_published_by(connection, self._sp)
-            read_lost_again(connection)
-            tell_the_rest(connection)
-            forget_used(connection, int(setting(connection, f"seq/{self._sp}") or 0))
+            requeue_lost_messages(connection)
+            release_unconfirmed_deliveries(connection)
+            drop_stale_blocks(connection, int(read_setting(connection, f"seq/{self._sp}") or 0))
             drop_setting(connection, RESTORING)
         self._is_restoring = False
 
-    def landed(self, connection: sqlite3.Connection, block: Block, raw: bytes) -> None:
+    def confirm(self, connection: sqlite3.Connection, block: Block, raw: bytes) -> None:
         """Remove an own block's rows from the outbox. Raises ForeignBlockError if it was not built here."""
         if block.sp != self._sp:
             return
         if self._is_restoring and self._origins is not None:
-            self._origins.learn(connection, block)
+            self._origins.restore_from(connection, block)
             if block.time < self._today:
-                told_by_now(connection)
-        rows = land(connection, block.seq, raw)
+                mark_delivered_so_far(connection)
+        rows = confirm_block(connection, block.seq, raw)
         if rows is not None:
             mark_ordered(connection, remove_rows(connection, rows))
             self._landed = block.seq
         elif not self._is_restoring:
-            left = "; ".join(left_here(connection))
+            left = "; ".join(list_unpublished(connection))
             told = (
                 f". Only this store has these messages: {left}. Have the other node take them: put files "
                 "from the clients' archive folders here into their folders `in` there, and ask clients "
@@ -150,7 +150,7 @@ class OwnBlocks:
                 f"other node runs, `yakujo restore` brings this one back{told if left else ''}"
             )
 
-    def follow(self, connection: sqlite3.Connection, *, make: bool) -> Landed | None:
+    def take_receipt(self, connection: sqlite3.Connection, *, make: bool) -> BlockReceipt | None:
         """Return a receipt for the own blocks read back in this transaction, or None.
 
         make: also build the next block. Call this last, once all is applied: that block depends on the new
@@ -159,7 +159,7 @@ class OwnBlocks:
         seq, self._landed = self._landed, None
         if seq is None:
             return None
-        return Landed(seq, self._next(connection) if make and self._next is not None else None)
+        return BlockReceipt(seq, self._next(connection) if make and self._next is not None else None)
 
 
 class LedgerReader(Protocol):
@@ -167,8 +167,8 @@ class LedgerReader(Protocol):
 
     caught_up: asyncio.Event
     reached: int
-    own: OwnBlocks
-    landings: Landings
+    own: OwnBlockTracker
+    landings: BlockReceipts
 
 
 class Publisher:
@@ -178,7 +178,12 @@ class Publisher:
     """
 
     def __init__(
-        self, flights: Flights, replica: LedgerReader, store: Store, ledger: Ledger, changed: asyncio.Event
+        self,
+        flights: BlockBuilder,
+        replica: LedgerReader,
+        store: Store,
+        ledger: Ledger,
+        changed: asyncio.Event,
     ) -> None:
         self._flights = flights
         self._replica = replica
@@ -190,13 +195,13 @@ class Publisher:
     async def run(self) -> None:
         """Publish until cancelled."""
         await self._replica.caught_up.wait()
-        self._replica.own.follow_with(self._flights.another)
+        self._replica.own.follow_with(self._flights.build_next)
         self._replica.landings.news = self._changed
-        flights: tuple[Flight, ...] = ()
+        flights: tuple[UnconfirmedBlock, ...] = ()
         pause, trouble = PAUSE_SECONDS_MIN, _Trouble()
         while True:
             self._changed.clear()
-            flights = flights or await self._store.write(self._flights.under_way)
+            flights = flights or await self._store.write(self._flights.load_or_build)
             if not flights:
                 with suppress(TimeoutError):  # a command may have queued something from another process
                     async with asyncio.timeout(LOOK_SECONDS):
@@ -213,7 +218,7 @@ class Publisher:
                 await asyncio.sleep(pause)
                 pause = min(2 * pause, PAUSE_SECONDS_MAX)
 
-    async def _publish(self, flights: tuple[Flight, ...]) -> tuple[Flight, ...]:
+    async def _publish(self, flights: tuple[UnconfirmedBlock, ...]) -> tuple[UnconfirmedBlock, ...]:
         """Publish blocks and wait until the first is in the archive: an acknowledgement alone proves nothing.
 
         What is under way after that, as far as it has been made by then.
@@ -224,16 +229,16 @@ class Publisher:
         async with asyncio.timeout(READ_BACK_SECONDS):
             while landings.last < first.seq:
                 self._changed.clear()
-                if len(flights) == 1 and first.is_followed and self._store.read(is_worth_a_second):
-                    second = await self._store.write(self._flights.another)
+                if len(flights) == 1 and first.is_followed and self._store.read(is_second_block_worthwhile):
+                    second = await self._store.write(self._flights.build_next)
                     if second is not None:
                         flights = (first, second)
                     if second is not None and second.seq == first.seq + 1:  # else one was made in between
                         await self._append(second)
                 await self._changed.wait()
-        return landings.left_of(flights)
+        return landings.filter_unconfirmed(flights)
 
-    async def _append(self, flight: Flight) -> None:
+    async def _append(self, flight: UnconfirmedBlock) -> None:
         """Publish a block that follows one that is in order, unless it is in order itself."""
         if flight.seq <= self._appended:
             return

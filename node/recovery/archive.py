@@ -10,20 +10,20 @@ import sqlite3
 from contextlib import closing
 from dataclasses import dataclass
 
-from node.ledger.block import BlockInvalidError, archived_block, block_digest
+from node.ledger.block import BlockInvalidError, block_digest, parse_archived_block
 from node.ledger.tree import (
-    PathInvalidError,
+    MerklePathError,
     TreeDamagedError,
     append,
-    consistent,
     entry_leaf,
+    is_consistent,
     memory_tree,
     root,
 )
 from node.network.act import AdmitMember, RemoveMember, ReplaceMemberKey, decode_act
 from node.recovery.generation import Generation, GenerationError
 from node.replica.replica import head
-from node.store.store import each
+from node.store.store import fetch_all
 
 LEAVES_AT_ONCE = 10_000
 
@@ -33,7 +33,7 @@ class ArchiveDamagedError(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class Archive:
+class ArchiveSummary:
     """A verified archive's summary. sequence: of its last block. size: the number of entries.
 
     root: their Merkle root. blocks: SHA-256 over each block's SHA-256. Both are hexadecimal. acts: the blocks
@@ -47,7 +47,7 @@ class Archive:
     acts: tuple[str, ...]
 
 
-def read_archive(connection: sqlite3.Connection) -> Archive:
+def read_archive(connection: sqlite3.Connection) -> ArchiveSummary:
     """Read and verify the whole archive, and summarise it. Raises ArchiveDamagedError, sqlite3.Error."""
     with closing(memory_tree()) as tree:
         sequence, size, blocks = _read_blocks(connection, tree)
@@ -60,7 +60,7 @@ def read_archive(connection: sqlite3.Connection) -> Archive:
         raise ArchiveDamagedError(
             "the hash tree that the node has stored does not match the blocks in its archive"
         )
-    return Archive(sequence, size, found.hex(), blocks, _acts(connection))
+    return ArchiveSummary(sequence, size, found.hex(), blocks, _acts(connection))
 
 
 def _read_blocks(connection: sqlite3.Connection, tree: sqlite3.Connection) -> tuple[int, int, str]:
@@ -86,7 +86,7 @@ def _read_blocks(connection: sqlite3.Connection, tree: sqlite3.Connection) -> tu
 def _leaves(sequence: int, raw: bytes, entries: int) -> list[bytes]:
     """The leaves of a block that counts."""
     try:
-        block = archived_block(raw)
+        block = parse_archived_block(raw)
     except BlockInvalidError as error:
         raise ArchiveDamagedError(
             f"the block at sequence {sequence} is recorded as valid, but cannot be read: {error}"
@@ -108,11 +108,11 @@ def _stored_root(connection: sqlite3.Connection, size: int) -> bytes:
 def _acts(connection: sqlite3.Connection) -> tuple[str, ...]:
     """Return, once each, the blocks with membership votes that were not rejected outright."""
     found: dict[int, str] = {}
-    for position, act in each(
+    for position, act in fetch_all(
         connection, "SELECT position, act FROM act WHERE fault IS NULL ORDER BY position"
     ):
         if isinstance(decode_act(act.encode()), AdmitMember | RemoveMember | ReplaceMemberKey):
-            [(sequence, block)] = each(
+            [(sequence, block)] = fetch_all(
                 connection,
                 "SELECT sequence, block FROM archive WHERE fault IS NULL AND first <= ?"
                 " ORDER BY first DESC, entries DESC LIMIT 1",
@@ -137,7 +137,7 @@ class LongerArchiveError(GenerationError):
 class OtherLedgerError(GenerationError):
     """This node's archive and a generation's statement describe different ledgers."""
 
-    def __init__(self, own: Archive) -> None:
+    def __init__(self, own: ArchiveSummary) -> None:
         super().__init__(
             f"this node's archive and the statement are of different ledgers: at sequence {own.sequence} "
             f"the archive has {own.size} entries with the root {own.root}. Do not go on. Have each member "
@@ -145,21 +145,21 @@ class OtherLedgerError(GenerationError):
         )
 
 
-class NotComparedError(GenerationError):
+class MissingConsistencyProofError(GenerationError):
     """This node's archive is shorter than the statement, which has no consistency proof for its size."""
 
-    def __init__(self, own: Archive) -> None:
+    def __init__(self, own: ArchiveSummary) -> None:
         super().__init__(
             f"this node's archive ends at {own.size} entries, and the file lacks the hashes to compare that "
             f"with the statement. Ask for a file that was made with `--for-size {own.size}`"
         )
 
 
-def check_begins_with(own: Archive, proposed: Generation, *, at_once: bool) -> None:
+def check_archive_is_prefix(own: ArchiveSummary, proposed: Generation, *, at_once: bool) -> None:
     """Raise a GenerationError unless the proposed generation's ledger begins with the archive `own`.
 
     at_once: also raise if a shorter archive cannot be compared yet. Otherwise that is left to the node's
-    start, which compares every block (node.recovery.refilling).
+    start, which compares every block (node.recovery.stream_refill).
     """
     said = proposed.statement
     if own.sequence > said.sequence:
@@ -173,7 +173,7 @@ def check_begins_with(own: Archive, proposed: Generation, *, at_once: bool) -> N
         raise OtherLedgerError(own)
 
 
-def _is_prefix(own: Archive, proposed: Generation, *, at_once: bool) -> bool:
+def _is_prefix(own: ArchiveSummary, proposed: Generation, *, at_once: bool) -> bool:
     """Whether the tree of the statement begins with this archive's, as far as that can be told."""
     said = proposed.statement
     if own.size == 0 or own.size >= said.size:
@@ -181,10 +181,10 @@ def _is_prefix(own: Archive, proposed: Generation, *, at_once: bool) -> bool:
     path = next((one.hashes for one in proposed.consistency if one.size == own.size), None)
     if path is None:
         if at_once:
-            raise NotComparedError(own)
+            raise MissingConsistencyProofError(own)
         return True
     hashes = [bytes.fromhex(one) for one in path]
     try:
-        return consistent(own.size, said.size, bytes.fromhex(own.root), bytes.fromhex(said.root), hashes)
-    except PathInvalidError:
+        return is_consistent(own.size, said.size, bytes.fromhex(own.root), bytes.fromhex(said.root), hashes)
+    except MerklePathError:
         return False

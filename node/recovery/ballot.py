@@ -11,7 +11,7 @@ import tomli_w
 from pydantic import BaseModel, ConfigDict
 
 from node.base.private_file import write_private
-from node.recovery.generation import FIRST, GenerationError, Statement
+from node.recovery.generation import FIRST, GenerationError, GenerationStatement
 
 BALLOT_FILE = "generation.signed.toml"  # beside the network file
 
@@ -36,14 +36,14 @@ def read_ballot(network_file: Path) -> Ballot:
         raise GenerationError(f"{path} is not as this node wrote it: {error}") from error
 
 
-def keep_ballot(network_file: Path, statement: Statement, *, refused: bool = False) -> None:
+def write_ballot(network_file: Path, statement: GenerationStatement, *, refused: bool = False) -> None:
     """Durably record a statement that this member is about to sign, or has rejected."""
     ballot = Ballot(generation=statement.generation, statement="" if refused else statement.digest)
     tree = ballot.model_dump()
     write_private(network_file.with_name(BALLOT_FILE), tomli_w.dumps(tree).encode())
 
 
-def check_free(ballot: Ballot, statement: Statement) -> None:
+def check_may_sign(ballot: Ballot, statement: GenerationStatement) -> None:
     """Raise GenerationError if the member voted on this or a later generation. Re-signing is allowed."""
     is_same = (ballot.generation, ballot.statement) == (statement.generation, statement.digest)
     if statement.generation <= ballot.generation and not is_same:
@@ -54,7 +54,7 @@ def check_free(ballot: Ballot, statement: Statement) -> None:
         )
 
 
-def first_free(ballot: Ballot, statement: Statement) -> Statement:
+def renumber_statement(ballot: Ballot, statement: GenerationStatement) -> GenerationStatement:
     """Return the statement for the first generation, from its own on, that this member may still sign."""
     later = statement.model_copy(update={"generation": max(statement.generation, ballot.generation)})
     if later.generation > ballot.generation or later.digest == ballot.statement:

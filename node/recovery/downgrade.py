@@ -8,15 +8,15 @@ from contextlib import closing
 from pathlib import Path
 from typing import Final
 
-from adapters.durable_files import sync
-from node.publishing.under_way import FIRST
-from node.recovery.restore import set_aside
-from node.setup.data_folder import alone
+from adapters.durable_files import sync_folder
+from node.publishing.unconfirmed_blocks import FIRST
+from node.recovery.restore import move_store_aside
+from node.setup.data_folder import lock_data_folder
 from node.store.connections import connect
 from node.store.file import as_store_error
 from node.store.migrations import FIRST_VERSION
 from node.store.store import STORE_FILE, StoreError, read_store
-from node.store.turn import Turn
+from node.store.write_lock import WriteLock
 
 KEPT: Final = ("setting", "raw", "submission", "part", "outbox", "flight", "delivery", "unwritten")
 """The first release's tables. It has one unconfirmed block; `yakujo restore` resolves a second."""
@@ -44,7 +44,7 @@ def downgrade(data_folder: Path) -> Path:
 
     Raises SettingsError while the node runs, and StoreError; the store is then unchanged.
     """
-    with alone(data_folder), Turn(data_folder):
+    with lock_data_folder(data_folder), WriteLock(data_folder):
         store, new = data_folder / STORE_FILE, data_folder / NEW_FILE
         read_store(store).close()  # whole, and of this release
         new.unlink(missing_ok=True)
@@ -52,11 +52,11 @@ def downgrade(data_folder: Path) -> Path:
             _write(new, store)
         except sqlite3.Error as error:
             raise as_store_error(new, "written", error) from error
-        aside = set_aside(data_folder, "newer")
+        aside = move_store_aside(data_folder, "newer")
         if aside is None:
             raise StoreError(f"{store} is gone: another program has moved it")
         new.replace(store)
-        sync(data_folder)
+        sync_folder(data_folder)
         return aside
 
 

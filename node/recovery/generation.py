@@ -1,7 +1,8 @@
 """Generations of the ledger's stream, and the statement that members sign to start a new one.
 
 The stream is only a transport. If most servers lose it, the members create a new one and fill it from their
-archives (node.recovery.rebuild, node.recovery.refilling). The ledger keeps its blocks, sequences and tree.
+archives (node.recovery.rebuild, node.recovery.stream_refill). The ledger keeps its blocks, sequences and
+tree.
 
 A generation is not recorded on the ledger, because a node must know it before reading the first entry. It is
 a file beside the network file, signed by more than half of the members as of its last block. Without that
@@ -20,10 +21,10 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey,
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from node.base.private_file import write_private
-from node.base.toml_files import is_another, tables_in
+from node.base.toml_files import is_wrong_file_type, read_toml
 from node.network.network_file import Network, SpName
-from node.proofs.check import listed
-from node.proofs.keys import known_keys
+from node.proofs.check import join_names
+from node.proofs.keys import derive_trusted_keys
 from node.proofs.proof import ProofInvalidError
 from node.setup.settings import SettingsError
 
@@ -45,7 +46,7 @@ class _Part(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
 
-class Statement(_Part):
+class GenerationStatement(_Part):
     """The statement that members sign: a generation's stream begins with these blocks.
 
     network: its id. sequence: of the last block. size: the number of entries. root: their Merkle root.
@@ -72,15 +73,15 @@ class Statement(_Part):
         return hashlib.sha256(self.text.encode()).hexdigest()
 
 
-class Signature(_Part):
+class MemberSignature(_Part):
     """A member's Ed25519 signature of a generation's statement, by its block-signing key, in base64."""
 
     sp: SpName
     signature: str
 
 
-class Consistency(_Part):
-    """A Merkle proof that the tree extends the tree of `size` entries (node.ledger.tree.consistent)."""
+class ConsistencyProof(_Part):
+    """A Merkle proof that the tree extends the tree of `size` entries (node.ledger.tree.is_consistent)."""
 
     size: Count
     hashes: tuple[Hash, ...]
@@ -93,10 +94,10 @@ class Generation(_Part):
     proofs for shorter archives.
     """
 
-    statement: Statement
+    statement: GenerationStatement
     acts: tuple[str, ...] = ()
-    consistency: tuple[Consistency, ...] = ()
-    signatures: tuple[Signature, ...] = ()
+    consistency: tuple[ConsistencyProof, ...] = ()
+    signatures: tuple[MemberSignature, ...] = ()
 
 
 def generation_file(network_file: Path) -> Path:
@@ -104,7 +105,7 @@ def generation_file(network_file: Path) -> Path:
     return network_file.with_name(GENERATION_FILE)
 
 
-def generation_in(network_file: Path, network: Network) -> Generation | None:
+def load_current_generation(network_file: Path, network: Network) -> Generation | None:
     """Load a node's generation and verify its majority; None for the first. Raises GenerationError."""
     path = generation_file(network_file)
     if not path.exists():
@@ -114,20 +115,20 @@ def generation_in(network_file: Path, network: Network) -> Generation | None:
     return generation
 
 
-def in_generation(name: str, generation: Generation | None) -> str:
+def name_for_generation(name: str, generation: Generation | None) -> str:
     """Return a stream's or cluster's name with the generation's number appended, if not the first."""
     return name if generation is None else f"{name}-{generation.statement.generation}"
 
 
 def read_generation(path: Path) -> Generation:
     """Parse a generation file without verifying its signatures. Raises GenerationError."""
-    tables = tables_in(path, GenerationError, FILE_BYTES_MAX)
+    tables = read_toml(path, GenerationError, FILE_BYTES_MAX)
     try:
         return Generation.model_validate(tables)
     except ValidationError as error:
         first = error.errors()[0]
         fault = f": {'.'.join(map(str, first['loc']))}: {first['msg']}"
-        if is_another(tables, Generation):
+        if is_wrong_file_type(tables, Generation):
             fault = ", as `yakujo rebuild --propose` writes it"
         raise GenerationError(f"{path} is not the statement of a generation{fault}") from error
 
@@ -138,10 +139,10 @@ def write_generation(path: Path, generation: Generation) -> None:
     write_private(path, tomli_w.dumps(tree).encode())
 
 
-def signed_by(generation: Generation, sp: str, key: Ed25519PrivateKey) -> Generation:
+def add_signature(generation: Generation, sp: str, key: Ed25519PrivateKey) -> Generation:
     """Return the generation with the signature of `sp`, replacing an earlier one."""
     made = base64.b64encode(key.sign(generation.statement.text.encode())).decode()
-    kept = {one.sp: one for one in generation.signatures} | {sp: Signature(sp=sp, signature=made)}
+    kept = {one.sp: one for one in generation.signatures} | {sp: MemberSignature(sp=sp, signature=made)}
     return generation.model_copy(update={"signatures": tuple(kept[name] for name in sorted(kept))})
 
 
@@ -152,7 +153,7 @@ def members_at(generation: Generation, network: Network) -> dict[str, Ed25519Pub
     """
     try:
         acts = [base64.b64decode(act, validate=True) for act in generation.acts]
-        known = known_keys(network, acts).current
+        known = derive_trusted_keys(network, acts).current
     except (binascii.Error, ValueError, ProofInvalidError) as error:
         raise GenerationError(
             f"the governance acts in the file were altered, or belong to another network: {error}"
@@ -160,7 +161,7 @@ def members_at(generation: Generation, network: Network) -> dict[str, Ed25519Pub
     return {sp: Ed25519PublicKey.from_public_bytes(*keys) for sp, keys in sorted(known.items())}
 
 
-def signers(generation: Generation, network: Network, source: Path) -> tuple[str, ...]:
+def verify_signers(generation: Generation, network: Network, source: Path) -> tuple[str, ...]:
     """Verify a generation's signatures, and return the signers. source: the file, for error messages.
 
     Raises GenerationError if it belongs to another network or any signature is wrong.
@@ -184,24 +185,27 @@ def signers(generation: Generation, network: Network, source: Path) -> tuple[str
     return tuple(sorted({one.sp for one in generation.signatures}))
 
 
-def needed(members: int) -> int:
+def majority_size(members: int) -> int:
     """Return how many of this many members must sign: more than half."""
     return members // 2 + 1
 
 
 def check_majority(generation: Generation, network: Network, source: Path) -> tuple[str, ...]:
-    """Return a generation's signers. Raises GenerationError if they are too few, or as `signers` does."""
-    have = signers(generation, network, source)
+    """Return a generation's signers.
+
+    Raises GenerationError if they are too few, or as `verify_signers` does.
+    """
+    have = verify_signers(generation, network, source)
     members = sorted(members_at(generation, network))
-    if len(have) < needed(len(members)):
+    if len(have) < majority_size(len(members)):
         raise GenerationError(
-            f"{source} is signed by {listed(have)}, and {needed(len(members))} of {listed(members)} must "
+            f"{source} is signed by {join_names(have)}, and {majority_size(len(members))} of {join_names(members)} must "
             "sign. Send it to those who have not; they sign with `yakujo rebuild FOLDER --sign FILE`"
         )
     return have
 
 
-def _is_signature(one: Signature, statement: Statement, key: Ed25519PublicKey) -> bool:
+def _is_signature(one: MemberSignature, statement: GenerationStatement, key: Ed25519PublicKey) -> bool:
     try:
         key.verify(base64.b64decode(one.signature, validate=True), statement.text.encode())
     except (InvalidSignature, binascii.Error, ValueError):

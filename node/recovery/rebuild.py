@@ -24,55 +24,55 @@ from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from adapters.durable_files import sync
-from adapters.orphaned_process import end_orphan
-from node.keys.files import load_keys, next_key
+from adapters.durable_files import sync_folder
+from adapters.orphaned_process import stop_orphan
+from node.keys.files import load_keys, load_next_key
 from node.ledger.tree import consistency_path
-from node.network.loading import load_network
+from node.network.loader import load_network
 from node.network.network_file import Network
 from node.publishing.publisher import RESTORING
 from node.recovery.archive import (
-    Archive,
     ArchiveDamagedError,
+    ArchiveSummary,
     LongerArchiveError,
-    check_begins_with,
+    check_archive_is_prefix,
     read_archive,
 )
-from node.recovery.ballot import check_free, first_free, keep_ballot, read_ballot
+from node.recovery.ballot import check_may_sign, read_ballot, renumber_statement, write_ballot
 from node.recovery.generation import (
     FIRST,
-    Consistency,
+    ConsistencyProof,
     Generation,
     GenerationError,
-    Statement,
+    GenerationStatement,
+    add_signature,
     check_majority,
     generation_file,
-    generation_in,
+    load_current_generation,
     members_at,
     read_generation,
-    signed_by,
-    signers,
+    verify_signers,
     write_generation,
 )
-from node.setup.data_folder import alone, check_network, name_old_days, server_folder
-from node.setup.key_protection import protection
+from node.setup.data_folder import check_network, lock_data_folder, save_archive_folder, server_folder
+from node.setup.key_protection import load_key_protection
 from node.setup.settings import EmbeddedLedger, NodeSettings
 from node.store.file import as_store_error
-from node.store.store import STORE_FILE, close_store, each, open_store, read_store, setting
-from node.store.turn import Turn
+from node.store.store import STORE_FILE, close_store, fetch_all, open_store, read_setting, read_store
+from node.store.write_lock import WriteLock
 
 ENDS_SHOWN = 32  # of the last blocks: archives that differ by a few can be compared
 SERVER_STOP_SECONDS = 20.0
 
 
 @dataclass(frozen=True, slots=True)
-class Looked:
+class OfflineNode:
     """A stopped node with its verified archive. current: its generation; None for the first."""
 
     settings: NodeSettings
     network: Network
     current: Generation | None
-    archive: Archive
+    archive: ArchiveSummary
     connection: sqlite3.Connection
 
     @property
@@ -82,7 +82,7 @@ class Looked:
 
 
 @dataclass(frozen=True, slots=True)
-class Entered:
+class AdoptedGeneration:
     """A generation that a node has adopted. aside: where its server's old data was moved, if any."""
 
     generation: Generation
@@ -90,99 +90,103 @@ class Entered:
 
 
 @contextmanager
-def looking(settings: NodeSettings) -> Iterator[Looked]:
+def open_stopped_node(settings: NodeSettings) -> Iterator[OfflineNode]:
     """Lock a stopped node, check its store as at start, and verify its whole archive.
 
     Raises SettingsError while it runs, and StoreError or GenerationError for a damaged store or archive.
     """
     network = load_network(settings.network_file)
-    current = generation_in(settings.network_file, network)
+    current = load_current_generation(settings.network_file, network)
     settings.data_folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     path = settings.data_folder / STORE_FILE
-    with alone(settings.data_folder), Turn(settings.data_folder):
+    with lock_data_folder(settings.data_folder), WriteLock(settings.data_folder):
         connection = open_store(path)
         try:
             check_network(connection, network)
-            name_old_days(connection, settings)
-            yield Looked(settings, network, current, _archive(path), connection)
+            save_archive_folder(connection, settings)
+            yield OfflineNode(settings, network, current, _archive(path), connection)
         finally:
             close_store(connection, path)
 
 
-def look(settings: NodeSettings) -> tuple[int, Archive]:
-    """Return a stopped node's generation number and archive summary. Raises as `looking` does."""
-    with looking(settings) as node:
+def inspect_archive(settings: NodeSettings) -> tuple[int, ArchiveSummary]:
+    """Return a stopped node's generation number and archive summary. Raises as `open_stopped_node` does."""
+    with open_stopped_node(settings) as node:
         return node.number, node.archive
 
 
-def propose(
+def propose_generation(
     settings: NodeSettings, file: Path, sizes: Sequence[int] = (), number: int | None = None
 ) -> Generation:
     """Write a signed statement of this node's archive to `file`, to propose a new generation.
 
     sizes: of shorter archives that need consistency proofs. number: of the generation, by default the next.
-    Raises GenerationError, and as `looking` does.
+    Raises GenerationError, and as `open_stopped_node` does.
     """
     if file.exists():
         raise GenerationError(f"{file} exists and is not overwritten: name another file")
-    with looking(settings) as node:
+    with open_stopped_node(settings) as node:
         if node.archive.sequence == 0:
             raise GenerationError("this node's archive is empty: a member that has the ledger must propose")
         asked = _statement(node, node.number + 1 if number is None else number)
         _check_newer(node, asked)
-        statement = first_free(read_ballot(settings.network_file), asked)
+        statement = renumber_statement(read_ballot(settings.network_file), asked)
         consistency = tuple(_consistency(node, sizes))
         proposed = Generation(statement=statement, acts=node.archive.acts, consistency=consistency)
-        signed = signed_by(proposed, settings.sp, _key(node, proposed))
-        keep_ballot(settings.network_file, statement)
+        signed = add_signature(proposed, settings.sp, _key(node, proposed))
+        write_ballot(settings.network_file, statement)
         write_generation(file, signed)
         return signed
 
 
-def sign(settings: NodeSettings, file: Path, warn: Callable[[], None] = lambda: None) -> Generation:
-    """Add this member's signature to a generation file. Raises GenerationError, and as `looking` does.
+def sign_generation(
+    settings: NodeSettings, file: Path, warn: Callable[[], None] = lambda: None
+) -> Generation:
+    """Add this member's signature to a generation file.
+
+    Raises GenerationError, and as `open_stopped_node` does.
 
     warn: called first if this node has lost its archive, and so has nothing to compare.
     """
-    with looking(settings) as node:
+    with open_stopped_node(settings) as node:
         proposed = read_generation(file)
-        signers(proposed, node.network, file)
+        verify_signers(proposed, node.network, file)
         _check_newer(node, proposed.statement)
-        check_free(read_ballot(settings.network_file), proposed.statement)
+        check_may_sign(read_ballot(settings.network_file), proposed.statement)
         try:
-            check_begins_with(node.archive, proposed, at_once=True)
+            check_archive_is_prefix(node.archive, proposed, at_once=True)
         except LongerArchiveError:  # it will propose, and then for a later generation than the one refused
-            keep_ballot(settings.network_file, proposed.statement, refused=True)
+            write_ballot(settings.network_file, proposed.statement, refused=True)
             raise
-        if node.archive.sequence == 0 or setting(node.connection, RESTORING) is not None:
+        if node.archive.sequence == 0 or read_setting(node.connection, RESTORING) is not None:
             warn()
-        signed = signed_by(proposed, settings.sp, _key(node, proposed))
-        keep_ballot(settings.network_file, proposed.statement)
+        signed = add_signature(proposed, settings.sp, _key(node, proposed))
+        write_ballot(settings.network_file, proposed.statement)
         write_generation(file, signed)
         return signed
 
 
-def enter(settings: NodeSettings, file: Path) -> Entered:
+def adopt_generation(settings: NodeSettings, file: Path) -> AdoptedGeneration:
     """Adopt the signed generation in `file` from the node's next start on. Idempotent.
 
-    Raises GenerationError, and as `looking` does; nothing has been changed then.
+    Raises GenerationError, and as `open_stopped_node` does; nothing has been changed then.
     """
-    with looking(settings) as node:
+    with open_stopped_node(settings) as node:
         signed = read_generation(file)
         check_majority(signed, node.network, file)
         if node.current is not None and node.current.statement == signed.statement:
-            return Entered(node.current, None)
+            return AdoptedGeneration(node.current, None)
         _check_newer(node, signed.statement)
-        check_begins_with(node.archive, signed, at_once=False)
+        check_archive_is_prefix(node.archive, signed, at_once=False)
         aside = _move_server_aside(settings, node.number)  # first: old data must not get into the new cluster
         own = generation_file(settings.network_file)
         if node.current is not None:
             write_generation(own.with_name(f"generation-{node.number}.toml"), node.current)
         write_generation(own, signed)
-        return Entered(signed, aside)
+        return AdoptedGeneration(signed, aside)
 
 
-def _archive(path: Path) -> Archive:
+def _archive(path: Path) -> ArchiveSummary:
     """Verify the whole archive, including the files of archived days."""
     try:
         with closing(read_store(path)) as connection:
@@ -196,9 +200,9 @@ def _archive(path: Path) -> Archive:
         raise as_store_error(path, "read", error) from error
 
 
-def _statement(node: Looked, number: int) -> Statement:
+def _statement(node: OfflineNode, number: int) -> GenerationStatement:
     """Build this archive's statement for a generation number."""
-    return Statement(
+    return GenerationStatement(
         network=node.network.id.hex(),
         generation=number,
         sequence=node.archive.sequence,
@@ -208,7 +212,7 @@ def _statement(node: Looked, number: int) -> Statement:
     )
 
 
-def _consistency(node: Looked, sizes: Sequence[int]) -> Iterator[Consistency]:
+def _consistency(node: OfflineNode, sizes: Sequence[int]) -> Iterator[ConsistencyProof]:
     """Yield consistency proofs from the ends of the last blocks, and from these sizes."""
     size = node.archive.size
     if too_large := [one for one in sizes if one > size]:
@@ -217,13 +221,13 @@ def _consistency(node: Looked, sizes: Sequence[int]) -> Iterator[Consistency]:
             "the longer archive must propose"
         )
     query = "SELECT first + entries FROM archive ORDER BY sequence DESC LIMIT ?"
-    ends = {row[0] for row in each(node.connection, query, ENDS_SHOWN)}
+    ends = {row[0] for row in fetch_all(node.connection, query, ENDS_SHOWN)}
     for one in sorted({*ends, *sizes} - {0, size}):
         path = consistency_path(node.connection, one, size)
-        yield Consistency(size=one, hashes=tuple(hash_.hex() for hash_ in path))
+        yield ConsistencyProof(size=one, hashes=tuple(hash_.hex() for hash_ in path))
 
 
-def _check_newer(node: Looked, statement: Statement) -> None:
+def _check_newer(node: OfflineNode, statement: GenerationStatement) -> None:
     if statement.generation <= node.number:
         raise GenerationError(
             f"the statement is for generation {statement.generation}, and this node is in generation "
@@ -231,13 +235,13 @@ def _check_newer(node: Looked, statement: Statement) -> None:
         )
 
 
-def _key(node: Looked, proposed: Generation) -> Ed25519PrivateKey:
+def _key(node: OfflineNode, proposed: Generation) -> Ed25519PrivateKey:
     """Return this member's signing key as of the statement's last block."""
-    sp, folder, wrapping = node.settings.sp, node.settings.keys_folder, protection(node.settings)
+    sp, folder, wrapping = node.settings.sp, node.settings.keys_folder, load_key_protection(node.settings)
     public = members_at(proposed, node.network).get(sp)
     if public is None:
         raise GenerationError(f"{sp} is not a member at the statement's last block, so it cannot sign")
-    for key in (load_keys(folder, wrapping).signing, next_key(folder, wrapping)):
+    for key in (load_keys(folder, wrapping).signing, load_next_key(folder, wrapping)):
         if key is not None and key.public_key() == public:
             return key
     raise GenerationError(f"the signing key in {folder} is not the one that the members know for {sp}")
@@ -248,10 +252,10 @@ def _move_server_aside(settings: NodeSettings, number: int) -> Path | None:
     if not isinstance(settings.ledger, EmbeddedLedger):
         return None
     folder = server_folder(settings)
-    asyncio.run(end_orphan(folder / "nats.pid", str(folder / "nats.conf"), SERVER_STOP_SECONDS))
+    asyncio.run(stop_orphan(folder / "nats.pid", str(folder / "nats.conf"), SERVER_STOP_SECONDS))
     if not folder.exists():
         return None
     stamp = f"{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
     aside = folder.rename(folder.with_name(f"{folder.name}-of-generation-{number}-{stamp}"))
-    sync(aside.parent)
+    sync_folder(aside.parent)
     return aside

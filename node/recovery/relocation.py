@@ -13,12 +13,12 @@ from typing import Any
 import nats
 import nats.errors
 
-from adapters.secret_files import secret_text_in
-from node.inspection.view import reading
+from adapters.secret_files import read_secret_text
+from node.inspection.store_reader import open_reader
 from node.ledger.ledger import LedgerUnavailableError
 from node.nats.config import USER
-from node.recovery.generation import generation_in, in_generation
-from node.register.stored import stored_register
+from node.recovery.generation import load_current_generation, name_for_generation
+from node.register.replay import load_network_state
 from node.setup.cards import SetupError
 from node.setup.data_folder import STREAM
 from node.setup.settings import EmbeddedLedger, NodeSettings
@@ -29,7 +29,7 @@ LOOK_SECONDS = 0.5
 
 
 @dataclass(frozen=True, slots=True)
-class Copies:
+class StreamReplicas:
     """The servers that hold the stream, by SP. current: those up to date. wanted: the replica count."""
 
     servers: frozenset[str]
@@ -42,29 +42,29 @@ class Copies:
         return self.current == self.servers and len(self.servers) == self.wanted
 
 
-def relocate(settings: NodeSettings, sp: str) -> Copies:
+def relocate_replica(settings: NodeSettings, sp: str) -> StreamReplicas:
     """Move a removed SP's replica to another server, and return the replicas once all are up to date.
 
     Raises SetupError if the SP is a member, has no replica, or no server can take it; LedgerUnavailableError.
     """
-    with reading(settings) as view:
-        if stored_register(view.connection, view.network).is_member(sp):
+    with open_reader(settings) as view:
+        if load_network_state(view.connection, view.network).is_member(sp):
             raise SetupError(f"{sp} is a member: the members must remove it first, see `yakujo remove`")
-        stream = in_generation(STREAM, generation_in(settings.network_file, view.network))
+        stream = name_for_generation(STREAM, load_current_generation(settings.network_file, view.network))
     return asyncio.run(_relocated(settings, sp, stream))
 
 
-async def _relocated(settings: NodeSettings, sp: str, stream: str) -> Copies:
+async def _relocated(settings: NodeSettings, sp: str, stream: str) -> StreamReplicas:
     copies = await _copies(settings, stream)
     if sp not in copies.servers:
         raise SetupError(
             f"the server of {sp} keeps no copy of the ledger: {', '.join(sorted(copies.servers))} do"
         )
-    await _asked(settings, f"STREAM.PEER.REMOVE.{stream}", {"peer": sp})
+    await _request(settings, f"STREAM.PEER.REMOVE.{stream}", {"peer": sp})
     return await _moved(settings, sp, stream)
 
 
-async def _moved(settings: NodeSettings, sp: str, stream: str) -> Copies:
+async def _moved(settings: NodeSettings, sp: str, stream: str) -> StreamReplicas:
     """Wait until the replicas are complete. The stream may have no leader meanwhile."""
     deadline = asyncio.get_running_loop().time() + MOVE_SECONDS
     while asyncio.get_running_loop().time() < deadline:
@@ -76,17 +76,19 @@ async def _moved(settings: NodeSettings, sp: str, stream: str) -> Copies:
     raise LedgerUnavailableError("the new copy is still being made: look again with `yakujo status`")
 
 
-async def _copies(settings: NodeSettings, stream: str) -> Copies:
-    info = await _asked(settings, f"STREAM.INFO.{stream}", {})
+async def _copies(settings: NodeSettings, stream: str) -> StreamReplicas:
+    info = await _request(settings, f"STREAM.INFO.{stream}", {})
     cluster = info.get("cluster") or {}
     leader = {cluster["leader"]} if cluster.get("leader") else set[str]()
     others = cluster.get("replicas") or ()
     current = {one["name"] for one in others if one.get("current")}
     servers = leader | {one["name"] for one in others}
-    return Copies(frozenset(servers), frozenset(leader | current), int(info["config"]["num_replicas"]))
+    return StreamReplicas(
+        frozenset(servers), frozenset(leader | current), int(info["config"]["num_replicas"])
+    )
 
 
-async def _asked(settings: NodeSettings, subject: str, body: dict[str, Any]) -> dict[str, Any]:
+async def _request(settings: NodeSettings, subject: str, body: dict[str, Any]) -> dict[str, Any]:
     """Send a JetStream API request. Raises SetupError on an error, LedgerUnavailableError on silence."""
     servers, user, password = _access(settings)
     try:
@@ -117,5 +119,5 @@ def _access(settings: NodeSettings) -> tuple[list[str], str, str]:
     chosen = settings.ledger
     if isinstance(chosen, EmbeddedLedger):
         password = settings.data_folder / "nats" / "client.password"
-        return [f"nats://127.0.0.1:{chosen.client_port}"], USER, secret_text_in(password)
-    return list(chosen.servers), chosen.user, secret_text_in(chosen.password_file)
+        return [f"nats://127.0.0.1:{chosen.client_port}"], USER, read_secret_text(password)
+    return list(chosen.servers), chosen.user, read_secret_text(chosen.password_file)

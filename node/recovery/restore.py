@@ -10,28 +10,28 @@ from contextlib import closing
 from datetime import UTC, datetime
 from pathlib import Path
 
-from adapters.durable_files import sync
-from node.base.printed import PrintedModel
+from adapters.durable_files import sync_folder
+from node.base.output_model import OutputModel
 from node.publishing.publisher import RESTORING
 from node.recovery.salvage import SalvageReport, salvage
-from node.setup.data_folder import alone
+from node.setup.data_folder import lock_data_folder
 from node.store.file import StoreOutdatedError, as_store_error
-from node.store.seal import fault_under, read_seal, seal_of, wal_of
+from node.store.seal import find_seal_mismatch, read_seal, seal_path, wal_path
 from node.store.store import (
     STORE_FILE,
     StoreError,
     StoreVersionError,
     close_store,
-    keep_setting,
     open_store,
     read_store,
+    save_setting,
 )
-from node.store.turn import Turn
+from node.store.write_lock import WriteLock
 
 NEW_FILE = f"{STORE_FILE}.new"
 
 
-class Restored(PrintedModel):
+class StoreRestoreReport(OutputModel):
     """The result of restoring a store. aside: the folder that now holds the old store, if there was one.
 
     salvaged: what was kept of it; None without an old store, or if an interrupted run had salvaged it.
@@ -41,14 +41,14 @@ class Restored(PrintedModel):
     salvaged: SalvageReport | None
 
 
-def restore_store(data_folder: Path) -> Restored:
+def restore_store(data_folder: Path) -> StoreRestoreReport:
     """Put a new store in the place of the one in `data_folder`, which may be damaged, or absent altogether.
 
     Raises SettingsError while the node runs, StoreVersionError for a whole store of a newer release, and
     StoreError or OSError where the new store cannot be written; the old one is as it was then.
     """
     data_folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    with alone(data_folder), Turn(data_folder):
+    with lock_data_folder(data_folder), WriteLock(data_folder):
         old, new = data_folder / STORE_FILE, data_folder / NEW_FILE
         report = None
         if old.exists() or not _is_complete(new):
@@ -56,17 +56,17 @@ def restore_store(data_folder: Path) -> Restored:
             report = _make(new, old if old.exists() else None)
             if read_seal(new) is None:
                 raise StoreError(f"{new} cannot be completed: make room on the disk, and try again")
-        aside = set_aside(data_folder)
+        aside = move_store_aside(data_folder)
         new.replace(old)
-        seal_of(new).replace(seal_of(old))
-        sync(data_folder)
-        return Restored(aside=aside, salvaged=report)
+        seal_path(new).replace(seal_path(old))
+        sync_folder(data_folder)
+        return StoreRestoreReport(aside=aside, salvaged=report)
 
 
 def _is_complete(new: Path) -> bool:
     """Whether a new store was made and sealed, and only not yet put in its place."""
     seal = read_seal(new)
-    return seal is not None and new.exists() and fault_under(seal, new) is None
+    return seal is not None and new.exists() and find_seal_mismatch(seal, new) is None
 
 
 def _refuse_other_release(path: Path) -> None:
@@ -77,7 +77,7 @@ def _refuse_other_release(path: Path) -> None:
         return
     except StoreVersionError:
         seal = read_seal(path)
-        if seal is None or fault_under(seal, path) is None:
+        if seal is None or find_seal_mismatch(seal, path) is None:
             raise
     except StoreError:
         return
@@ -90,14 +90,14 @@ def _make(new: Path, old: Path | None) -> SalvageReport | None:
     try:
         with closing(open_store(new)) as connection:
             report = salvage(old, connection) if old is not None else None
-            keep_setting(connection, RESTORING, "1")
+            save_setting(connection, RESTORING, "1")
             close_store(connection, new)
     except sqlite3.Error as error:
         raise as_store_error(new, "written", error) from error
     return report
 
 
-def set_aside(data_folder: Path, what: str = "damaged") -> Path | None:
+def move_store_aside(data_folder: Path, what: str = "damaged") -> Path | None:
     """Move the store's files to a new folder and return it. The database goes before its WAL."""
     files = [file for file in _files(data_folder / STORE_FILE) if file.exists()]
     if not files:
@@ -106,10 +106,10 @@ def set_aside(data_folder: Path, what: str = "damaged") -> Path | None:
     aside.mkdir(mode=0o700)
     for file in files:
         file.replace(aside / file.name)
-    sync(aside)
-    sync(data_folder)
+    sync_folder(aside)
+    sync_folder(data_folder)
     return aside
 
 
 def _files(store: Path) -> list[Path]:
-    return [store, wal_of(store), store.with_name(f"{store.name}-shm"), seal_of(store)]
+    return [store, wal_path(store), store.with_name(f"{store.name}-shm"), seal_path(store)]

@@ -6,9 +6,9 @@ from collections.abc import Callable
 
 from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
-from node.keys.node_keys import PublicKeyInvalidError, encryption_public_key, signing_public_key
+from node.keys.node_keys import PublicKeyInvalidError, parse_encryption_key, parse_signing_key
 from node.network.network_file import Delegation, Network, delegation_id
-from node.register.proposals import ActRefusedError
+from node.register.proposals import ActRejectedError
 
 
 class AnnouncedKeys:
@@ -18,27 +18,27 @@ class AnnouncedKeys:
         self._day_keys: dict[bytes, dict[datetime.date, str]] = {}
         self._delegations = _by_id(network)
 
-    def follow(self, network: Network) -> None:
+    def update_delegations(self, network: Network) -> None:
         """Adopt the network's current delegations, and drop the keys of those that have ended."""
         self._delegations = _by_id(network)
         self._day_keys = {at: keys for at, keys in self._day_keys.items() if at in self._delegations}
 
     def announce(self, sp: str, delegation: bytes, day: datetime.date, public: bytes) -> None:
-        """Record an SP's public key for one delegation and day. Raises ActRefusedError."""
+        """Record an SP's public key for one delegation and day. Raises ActRejectedError."""
         if self._delegations.get(delegation) != sp:
-            raise ActRefusedError(f"{sp} announces keys for an institution that it does not act for")
+            raise ActRejectedError(f"{sp} announces keys for an institution that it does not act for")
         text = base64.b64encode(public).decode()
-        check_key(text, encryption_public_key)
+        check_key(text, parse_encryption_key)
         self._day_keys.setdefault(delegation, {})[day] = text
 
     def days(self, lei: str, delegation: Delegation) -> frozenset[datetime.date]:
         """Return the days for which a delegation has announced keys."""
         return frozenset(self._day_keys.get(delegation_id(lei, delegation), ()))
 
-    def reader(self, lei: str, delegation: Delegation, day: datetime.date) -> MLKEM768X25519PublicKey:
+    def reader_key(self, lei: str, delegation: Delegation, day: datetime.date) -> MLKEM768X25519PublicKey:
         """Return a delegation's public key for a day, or its long-lived key if none was announced."""
         announced = self._day_keys.get(delegation_id(lei, delegation), {}).get(day)
-        return encryption_public_key(announced or delegation.encryption_key)
+        return parse_encryption_key(announced or delegation.encryption_key)
 
 
 def _by_id(network: Network) -> dict[bytes, str]:
@@ -46,9 +46,9 @@ def _by_id(network: Network) -> dict[bytes, str]:
     return {delegation_id(i.lei, d): d.sp for i in network.institutions for d in i.delegations}
 
 
-def check_key(text: str, read: Callable[[str], object] = signing_public_key) -> None:
-    """Raise ActRefusedError if `read` cannot parse `text` as a public key."""
+def check_key(text: str, read: Callable[[str], object] = parse_signing_key) -> None:
+    """Raise ActRejectedError if `read` cannot parse `text` as a public key."""
     try:
         read(text)
     except PublicKeyInvalidError as error:
-        raise ActRefusedError(str(error)) from error
+        raise ActRejectedError(str(error)) from error

@@ -4,7 +4,7 @@ from bisect import bisect_right
 from typing import NamedTuple
 
 
-class Chosen(NamedTuple):
+class ContractChoice(NamedTuple):
     """The contract (matching version) that applies from position `since`; None if matching is stopped.
 
     contract: an id, or only the name for the network's first one. by: the position of the deciding vote, or
@@ -20,10 +20,10 @@ class ContractHistory:
     """The matching versions chosen, by ledger position. The past never changes, except after a stop."""
 
     def __init__(self, first: str) -> None:
-        self._chosen: tuple[Chosen, ...] = (Chosen(0, first, -1),)
+        self._chosen: tuple[ContractChoice, ...] = (ContractChoice(0, first, -1),)
 
     @property
-    def all(self) -> tuple[Chosen, ...]:
+    def all(self) -> tuple[ContractChoice, ...]:
         """All choices in order of their first position, including future ones."""
         return self._chosen
 
@@ -33,7 +33,7 @@ class ContractHistory:
         last = self._chosen[-1]
         return last.since if last.contract is None else None
 
-    def at(self, position: int) -> Chosen:
+    def at(self, position: int) -> ContractChoice:
         """Return the choice of contract that applies to the entry at a position."""
         return self._chosen[bisect_right(self._chosen, position, key=lambda one: one.since) - 1]
 
@@ -45,11 +45,11 @@ class ContractHistory:
         stopped = self.stopped_since
         since = max(since, by + 1) if stopped is None else stopped
         kept = [one for one in self._chosen if one.since != since]
-        self._chosen = tuple(sorted([*kept, Chosen(since, contract, by)], key=lambda one: one.since))
+        self._chosen = tuple(sorted([*kept, ContractChoice(since, contract, by)], key=lambda one: one.since))
         return since
 
     def stop(self, by: int) -> int:
         """Stop matching after position `by`, cancel later activations, and return `by` + 1."""
         kept = [one for one in self._chosen if one.since <= by]
-        self._chosen = (*kept, Chosen(by + 1, None, by))
+        self._chosen = (*kept, ContractChoice(by + 1, None, by))
         return by + 1

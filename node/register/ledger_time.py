@@ -11,14 +11,14 @@ import time
 from collections.abc import Callable, Iterable
 from zoneinfo import ZoneInfo
 
-from node.store.store import keep_setting, settings_matching
+from node.store.store import save_setting, settings_matching
 
 TIME_MAX = 253_402_214_400_000_000  # the start of the last day of 9999, valid in any time zone
 
 _LAST = "time/"  # settings: the time of each SP's last block
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 
-Clock = Callable[[], int]
+MicrosecondClock = Callable[[], int]
 """A function that returns the current time in microseconds since 1970, UTC."""
 
 
@@ -29,24 +29,24 @@ class LedgerTime:
         self.now = 0
         self._last: dict[str, int] = {}
 
-    def learn_stored(self, connection: sqlite3.Connection) -> None:
+    def load(self, connection: sqlite3.Connection) -> None:
         """Load ledger time and each SP's last timestamp from the store."""
-        self._last = last_words(connection)
-        self.now = stored_time(connection)
+        self._last = read_last_block_times(connection)
+        self.now = read_ledger_time(connection)
 
     def take(self, connection: sqlite3.Connection, sp: str, at: int, members: Iterable[str]) -> int:
         """Record in the store a block that `sp` made at time `at`, and return the new ledger time.
 
         members: the SPs that were members before this block.
         """
-        now = self.follow(sp, at, members)
-        keep_setting(connection, f"{_LAST}{sp}", str(self._last[sp]))
+        now = self.advance(sp, at, members)
+        save_setting(connection, f"{_LAST}{sp}", str(self._last[sp]))
         return now
 
-    def follow(self, sp: str, at: int, members: Iterable[str]) -> int:
+    def advance(self, sp: str, at: int, members: Iterable[str]) -> int:
         """Advance in memory by a block that `sp` made at time `at`, and return the new ledger time."""
         self._last[sp] = min(at, TIME_MAX)
-        self.now = max(self.now, reached_by_most([self._last.get(member, 0) for member in members]))
+        self.now = max(self.now, majority_time([self._last.get(member, 0) for member in members]))
         return self.now
 
     def copy(self) -> "LedgerTime":
@@ -60,7 +60,7 @@ class LedgerTime:
         return f"time {self.now}\n" + "".join(f"time {sp} {at}\n" for sp, at in sorted(self._last.items()))
 
 
-def reached_by_most(times: list[int]) -> int:
+def majority_time(times: list[int]) -> int:
     """Return the latest time that more than half have reached: the earlier of 2, the middle of 3.
 
     times: one per member, 0 for a member without a block.
@@ -68,29 +68,29 @@ def reached_by_most(times: list[int]) -> int:
     return sorted(times, reverse=True)[len(times) // 2]
 
 
-def last_words(connection: sqlite3.Connection) -> dict[str, int]:
+def read_last_block_times(connection: sqlite3.Connection) -> dict[str, int]:
     """Return the timestamp of each SP's last valid block, from the store."""
     stored = settings_matching(connection, f"{_LAST}*")
     return {name.removeprefix(_LAST): int(value) for name, value in stored.items()}
 
 
-def stored_time(connection: sqlite3.Connection) -> int:
+def read_ledger_time(connection: sqlite3.Connection) -> int:
     """Return the store's ledger time in microseconds since 1970; 0 before the first block."""
     row = connection.execute("SELECT time FROM archive ORDER BY sequence DESC LIMIT 1").fetchone()
     return int(row[0]) if row is not None else 0
 
 
-def moment(microseconds: int) -> datetime.datetime:
+def from_microseconds(microseconds: int) -> datetime.datetime:
     """Convert microseconds since 1970 to a UTC datetime, capped at TIME_MAX."""
     return _EPOCH + datetime.timedelta(microseconds=min(microseconds, TIME_MAX))
 
 
-def on_the_clock(microseconds: int, time_zone: str) -> datetime.datetime:
+def to_local_time(microseconds: int, time_zone: str) -> datetime.datetime:
     """Convert microseconds since 1970 to a datetime in the named time zone."""
-    return moment(microseconds).astimezone(ZoneInfo(time_zone))
+    return from_microseconds(microseconds).astimezone(ZoneInfo(time_zone))
 
 
-def microseconds_of(at: datetime.datetime) -> int:
+def to_microseconds(at: datetime.datetime) -> int:
     """Convert a timezone-aware datetime to microseconds since 1970."""
     return (at - _EPOCH) // datetime.timedelta(microseconds=1)
 

@@ -5,7 +5,7 @@ from typing import Any
 
 from canonical.calendar import calendar_named
 from canonical.market import Market
-from node.network.act_statements import Relate, StateCodes, StateFunds
+from node.network.act_statements import DeclareCodes, DeclareFunds, StartRelationship
 from node.network.act_votes import (
     AdmitInstitution,
     ListSecurities,
@@ -15,20 +15,20 @@ from node.network.act_votes import (
     Vote,
 )
 from node.network.faults import network_faults
-from node.network.network_file import FundEntry, Network, Relationship, changed
-from node.register.member_changes import MembershipVote, with_vote
-from node.register.proposals import ActRefusedError
+from node.network.network_file import FundEntry, Network, Relationship, copy_network
+from node.register.member_changes import MembershipVote, apply_membership_vote
+from node.register.proposals import ActRejectedError
 
 CommonAct = AdmitInstitution | ListSecurities | SetCalendar | SetDeadlines | SetMarket
-OwnAct = Relate | StateCodes | StateFunds
+OwnAct = StartRelationship | DeclareCodes | DeclareFunds
 MasterAct = CommonAct | OwnAct
 
 
-def with_master_data(network: Network, act: MasterAct) -> Network:
-    """Return the network after a master data change. Raises ActRefusedError if it becomes inconsistent."""
+def apply_master_data(network: Network, act: MasterAct) -> Network:
+    """Return the network after a master data change. Raises ActRejectedError if it becomes inconsistent."""
     after = _with_common(network, act) if isinstance(act, CommonAct) else _with_own(network, act)
     if fault := next(network_faults(after), None):
-        raise ActRefusedError(_of_act(fault))
+        raise ActRejectedError(_of_act(fault))
     return after
 
 
@@ -41,19 +41,21 @@ def _of_act(fault: str) -> str:
     return f"{value} would stand twice, because another of the network's {place.partition('.')[0]} has it"
 
 
-def as_voted(network: Network, act: CommonAct | MembershipVote) -> Network:
-    """Return the network after a passed vote on members or master data. Raises ActRefusedError."""
-    return with_master_data(network, act) if isinstance(act, CommonAct) else with_vote(network, act)
+def apply_vote(network: Network, act: CommonAct | MembershipVote) -> Network:
+    """Return the network after a passed vote on members or master data. Raises ActRejectedError."""
+    return (
+        apply_master_data(network, act) if isinstance(act, CommonAct) else apply_membership_vote(network, act)
+    )
 
 
-def check_day(act: Vote, day: datetime.date) -> None:
-    """Raise ActRefusedError if a vote cast on `day` sets deadlines or a market for that day or earlier."""
+def check_not_retroactive(act: Vote, day: datetime.date) -> None:
+    """Raise ActRejectedError if a vote cast on `day` sets deadlines or a market for that day or earlier."""
     match act:
         case SetDeadlines(deadlines=dated) | SetMarket(market=dated):
             since = dated.from_trade_date
             if since <= day:
                 text = f"this is for trades from {since} on, and it is {day} already"
-                raise ActRefusedError(f"{text}: name a later day")
+                raise ActRejectedError(f"{text}: name a later day")
 
 
 def _with_common(network: Network, act: CommonAct) -> Network:
@@ -63,72 +65,72 @@ def _with_common(network: Network, act: CommonAct) -> Network:
         case ListSecurities():
             known = {one.isin: one for one in network.securities}
             listed = {**known, **{one.isin: one for one in act.securities}}
-            return changed(network, securities=tuple(listed.values()))
+            return copy_network(network, securities=tuple(listed.values()))
         case SetCalendar():
             if act.calendar in network.calendars:
-                raise ActRefusedError(f"calendar {act.calendar.name} says so already")
+                raise ActRejectedError(f"calendar {act.calendar.name} says so already")
             named = {one.name: one for one in network.calendars} | {act.calendar.name: act.calendar}
-            return changed(network, calendars=tuple(named.values()))
+            return copy_network(network, calendars=tuple(named.values()))
         case SetDeadlines():
             if act.deadlines in network.deadlines[-1:]:
-                raise ActRefusedError("the deadlines are these already")
-            return changed(network, deadlines=(*network.deadlines, act.deadlines))
+                raise ActRejectedError("the deadlines are these already")
+            return copy_network(network, deadlines=(*network.deadlines, act.deadlines))
         case SetMarket():
             return _with_market(network, act.market)
 
 
 def _with_market(network: Network, market: Market) -> Network:
     if market in network.markets:
-        raise ActRefusedError(f"market {market.name} is so already")
+        raise ActRejectedError(f"market {market.name} is so already")
     if calendar_named(network.calendars, market.calendar) is None:
-        raise ActRefusedError(f"there is no calendar {market.calendar}: vote on that first")
-    return changed(network, markets=(*network.markets, market))
+        raise ActRejectedError(f"there is no calendar {market.calendar}: vote on that first")
+    return copy_network(network, markets=(*network.markets, market))
 
 
 def _with_own(network: Network, act: OwnAct) -> Network:
     match act:
-        case Relate():
+        case StartRelationship():
             return _with_relationship(network, act)
-        case StateFunds():
+        case DeclareFunds():
             return _with_funds(network, act)
-        case StateCodes():
+        case DeclareCodes():
             called = {"name": act.name, "bic": act.bic, "codes": act.codes}
             own = network.by_lei[act.institution].model_copy(update=called)
             others = [one for one in network.institutions if one.lei != act.institution]
-            return changed(network, institutions=tuple(sorted([*others, own], key=lambda one: one.lei)))
+            return copy_network(network, institutions=tuple(sorted([*others, own], key=lambda one: one.lei)))
 
 
 def _with_institution(network: Network, act: AdmitInstitution) -> Network:
     new = act.institution
     if new.lei in network.by_lei:
-        raise ActRefusedError(f"{new.lei} is in this network already")
+        raise ActRejectedError(f"{new.lei} is in this network already")
     if new.delegations:
-        raise ActRefusedError("who acts for an institution it says itself, once it is in the network")
+        raise ActRejectedError("who acts for an institution it says itself, once it is in the network")
     for one in act.relationships:
         if new.lei not in (one.broker, one.investor):
-            raise ActRefusedError(f"{one.broker} and {one.investor}: not a relationship of {new.lei}")
+            raise ActRejectedError(f"{one.broker} and {one.investor}: not a relationship of {new.lei}")
     institutions = tuple(sorted([*network.institutions, new], key=lambda one: one.lei))
-    return changed(
+    return copy_network(
         network, institutions=institutions, relationships=(*network.relationships, *act.relationships)
     )
 
 
-def _with_relationship(network: Network, act: Relate) -> Network:
+def _with_relationship(network: Network, act: StartRelationship) -> Network:
     if act.institution not in (act.broker, act.investor):
-        raise ActRefusedError("only the two sides begin a relationship")
+        raise ActRejectedError("only the two sides begin a relationship")
     if (act.broker, act.investor) in network.rules:
-        raise ActRefusedError("the two confirm trades with one another already")
+        raise ActRejectedError("the two confirm trades with one another already")
     new = Relationship(broker=act.broker, investor=act.investor)
-    return changed(network, relationships=(*network.relationships, new))
+    return copy_network(network, relationships=(*network.relationships, new))
 
 
-def _with_funds(network: Network, act: StateFunds) -> Network:
+def _with_funds(network: Network, act: DeclareFunds) -> Network:
     if any(one.investor != act.institution for one in act.funds):
-        raise ActRefusedError("an institution states its own funds alone")
+        raise ActRejectedError("an institution states its own funds alone")
     own = {one.account: one for one in network.funds if one.investor == act.institution}
     if unknown := [account for account in act.closed if account not in own]:
-        raise ActRefusedError(f"{unknown[0].code} is none of its funds, and cannot be closed")
+        raise ActRejectedError(f"{unknown[0].code} is none of its funds, and cannot be closed")
     stated: dict[Any, FundEntry] = {**own, **{one.account: one for one in act.funds}}
     kept = [one for account, one in stated.items() if account not in act.closed]
     others = [one for one in network.funds if one.investor != act.institution]
-    return changed(network, funds=(*others, *kept))
+    return copy_network(network, funds=(*others, *kept))

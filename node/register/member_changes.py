@@ -2,12 +2,12 @@
 
 from collections.abc import Callable, Iterable
 
-from node.keys.node_keys import encryption_public_key
+from node.keys.node_keys import parse_encryption_key
 from node.network.act_statements import Delegate, ReplaceIdentity, Revoke
 from node.network.act_votes import AdmitMember, RemoveMember, ReplaceMemberKey
-from node.network.network_file import Delegation, Institution, Member, Network, changed
+from node.network.network_file import Delegation, Institution, Member, Network, copy_network
 from node.register.announced_keys import check_key
-from node.register.proposals import ActRefusedError
+from node.register.proposals import ActRejectedError
 
 MembershipVote = AdmitMember | RemoveMember | ReplaceMemberKey
 
@@ -17,9 +17,9 @@ class PastKeys:
 
     def __init__(self, network: Network) -> None:
         self._keys: dict[str, tuple[str, ...]] = {}
-        self.note(network.members)
+        self.record(network.members)
 
-    def note(self, members: Iterable[Member]) -> None:
+    def record(self, members: Iterable[Member]) -> None:
         """Record the members' current signing keys."""
         for member in members:
             past = self._keys.setdefault(member.sp, ())
@@ -36,22 +36,22 @@ class PastKeys:
 
 
 def check_members(act: MembershipVote, network: Network, past: PastKeys) -> None:
-    """Raise ActRefusedError if a vote to admit, remove or rekey a member could never take effect."""
+    """Raise ActRejectedError if a vote to admit, remove or rekey a member could never take effect."""
     sp = act.member.sp if isinstance(act, AdmitMember) else act.sp
     is_member = sp in network.signing_keys
     if isinstance(act, AdmitMember) == is_member:
-        raise ActRefusedError(f"{sp} is {'already a' if is_member else 'not a'} member")
+        raise ActRejectedError(f"{sp} is {'already a' if is_member else 'not a'} member")
     if isinstance(act, RemoveMember):
         if len(network.members) == 1:
-            raise ActRefusedError("the last member cannot be removed")
+            raise ActRejectedError("the last member cannot be removed")
         return
     key = act.member.signing_key if isinstance(act, AdmitMember) else act.signing_key
     check_key(key)
     if past.has(key):
-        raise ActRefusedError("this signing key has been used before")
+        raise ActRejectedError("this signing key has been used before")
 
 
-def with_vote(network: Network, act: MembershipVote) -> Network:
+def apply_membership_vote(network: Network, act: MembershipVote) -> Network:
     """Return the network after a membership vote. A removed member loses its delegations."""
     members = {m.sp: m for m in network.members}
     if isinstance(act, AdmitMember):
@@ -61,19 +61,19 @@ def with_vote(network: Network, act: MembershipVote) -> Network:
     else:
         members[act.sp] = members[act.sp].model_copy(update={"signing_key": act.signing_key})
     kept = tuple(_without_strangers(i, members) for i in network.institutions)
-    return changed(network, members=tuple(members[sp] for sp in sorted(members)), institutions=kept)
+    return copy_network(network, members=tuple(members[sp] for sp in sorted(members)), institutions=kept)
 
 
-def as_stated(
+def apply_statement(
     network: Network,
     institution: Institution,
     act: Delegate | Revoke | ReplaceIdentity,
     is_member: Callable[[str], bool],
 ) -> Network:
-    """Return the network after an institution changes a delegation or its key. Raises ActRefusedError."""
+    """Return the network after an institution changes a delegation or its key. Raises ActRejectedError."""
     said = _as_stated(institution, act, is_member)
     others = [one for one in network.institutions if one.lei != institution.lei]
-    return changed(network, institutions=tuple(sorted([*others, said], key=lambda one: one.lei)))
+    return copy_network(network, institutions=tuple(sorted([*others, said], key=lambda one: one.lei)))
 
 
 def _as_stated(
@@ -89,15 +89,15 @@ def _as_stated(
     if isinstance(act, Delegate):
         kept.append(_checked(act.delegation, is_member))
     elif len(kept) == len(institution.delegations):
-        raise ActRefusedError(f"{sp} does not act for this institution")
+        raise ActRejectedError(f"{sp} does not act for this institution")
     return institution.model_copy(update={"delegations": tuple(sorted(kept, key=lambda d: d.sp))})
 
 
 def _checked(delegation: Delegation, is_member: Callable[[str], bool]) -> Delegation:
     if not is_member(delegation.sp):
-        raise ActRefusedError(f"{delegation.sp} is not a member")
+        raise ActRejectedError(f"{delegation.sp} is not a member")
     check_key(delegation.signing_key)
-    check_key(delegation.encryption_key, encryption_public_key)
+    check_key(delegation.encryption_key, parse_encryption_key)
     return delegation
 
 

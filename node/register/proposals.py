@@ -4,15 +4,15 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from node.network.act_statements import Joint
+from node.network.act_statements import JointStatement
 from node.network.act_votes import Vote
 
 
-class ActRefusedError(Exception):
+class ActRejectedError(Exception):
     """A governance act is rejected and has no effect; the message gives the reason."""
 
 
-class State(StrEnum):
+class ProposalState(StrEnum):
     """The state of a governance proposal."""
 
     PENDING = "pending"
@@ -30,14 +30,14 @@ class Proposal:
     """
 
     id: str
-    act: Vote | Joint
+    act: Vote | JointStatement
     said: dict[str, int] = field(default_factory=dict)
     needed: int = 0
-    state: State = State.PENDING
+    state: ProposalState = ProposalState.PENDING
     ended: int | None = None
     since: int | None = None
 
-    def end(self, state: State, position: int) -> None:
+    def end(self, state: ProposalState, position: int) -> None:
         """Record the proposal's final state and the ledger position where it was reached."""
         self.state, self.ended = state, position
 
@@ -54,16 +54,18 @@ class Proposals:
         """The proposals that are still pending."""
         return list(self._open.values())
 
-    def say(self, name: str, act: Vote | Joint, who: str, needed: int, position: int) -> Proposal | None:
+    def say(
+        self, name: str, act: Vote | JointStatement, who: str, needed: int, position: int
+    ) -> Proposal | None:
         """Add `who`'s support to proposal `name`; return the proposal if that decides it, else None.
 
-        Raises ActRefusedError for repeated support, unless that completes a quorum which has shrunk: a
+        Raises ActRejectedError for repeated support, unless that completes a quorum which has shrunk: a
         proposal never takes effect through an unrelated act.
         """
         found = self._open.get(name) or Proposal(name, act)
         is_complete = len({*found.said, who}) >= needed
         if who in found.said and not is_complete:
-            raise ActRefusedError(f"{who} has said so already")
+            raise ActRejectedError(f"{who} has said so already")
         if name not in self._open:
             self._open[name] = found
             self.all.append(found)
@@ -72,26 +74,29 @@ class Proposals:
         if not is_complete:
             return None
         del self._open[name]
-        found.end(State.DECIDED, position)
+        found.end(ProposalState.DECIDED, position)
         return found
 
     def withdraw(self, name: str, who: str, position: int) -> None:
-        """Withdraw `who`'s support. Raises ActRefusedError if it gave none or the proposal is decided."""
+        """Withdraw `who`'s support. Raises ActRejectedError if it gave none or the proposal is decided."""
         found = self._open.get(name)
         if found is None or who not in found.said:
-            raise ActRefusedError(f"{who} has said nothing that is pending and has this id")
+            raise ActRejectedError(f"{who} has said nothing that is pending and has this id")
         del found.said[who]
         if not found.said:
             del self._open[name]
-            found.end(State.WITHDRAWN, position)
+            found.end(ProposalState.WITHDRAWN, position)
 
-    def review(
-        self, is_possible: Callable[[Vote | Joint], bool], counts: Callable[[str], bool], position: int
+    def prune(
+        self,
+        is_possible: Callable[[Vote | JointStatement], bool],
+        counts: Callable[[str], bool],
+        position: int,
     ) -> None:
         """Close proposals that another decision made pointless, and drop former members' votes."""
         for name, one in list(self._open.items()):
             if not is_possible(one.act):
                 del self._open[name]
-                one.end(State.POINTLESS, position)
+                one.end(ProposalState.POINTLESS, position)
             elif isinstance(one.act, Vote):
                 one.said = {who: at for who, at in one.said.items() if counts(who)}

@@ -11,13 +11,13 @@ from collections.abc import Set
 from canonical.rules.versions import RulesVersions
 from node.network.act_statements import AgreeRules
 from node.network.network_file import Network
-from node.register.proposals import ActRefusedError
+from node.register.proposals import ActRejectedError
 from node.rules.document import RulesDocument
 
 FIRST_VERSION = 1
 
 
-def rules_alarm(broker: str, investor: str) -> str:
+def rules_alarm_key(broker: str, investor: str) -> str:
     """Return the key of the alarm raised when a node lacks the rules to match a relationship's trades."""
     return f"rules/{broker}/{investor}"
 
@@ -29,7 +29,7 @@ class RulesHistory:
         self._agreed: dict[tuple[str, str], list[tuple[int, AgreeRules]]] = {}
         self._documents: dict[str, RulesDocument] = {}
 
-    def learn(self, name: str, document: RulesDocument) -> None:
+    def add_document(self, name: str, document: RulesDocument) -> None:
         """Record the decrypted rules document with the id `name`."""
         self._documents[name] = document
 
@@ -50,7 +50,7 @@ class RulesHistory:
 
     def is_known(self, act: AgreeRules) -> bool:
         """Return whether this node has the document that an agreement names, and the two match."""
-        return is_about(self._documents.get(act.document), act)
+        return matches_agreement(self._documents.get(act.document), act)
 
     def on(self, network: Network, broker: str, investor: str, position: int) -> RulesVersions:
         """Return a relationship's rules by trade date, as of a ledger position. network: the current one.
@@ -71,16 +71,16 @@ class RulesHistory:
         return act.version == self.next_version(act.broker, act.investor)
 
     def check(self, network: Network, act: AgreeRules, day: datetime.date) -> None:
-        """Raise ActRefusedError if these rules cannot be agreed on the ledger date `day`."""
+        """Raise ActRejectedError if these rules cannot be agreed on the ledger date `day`."""
         if (act.broker, act.investor) not in network.rules:
-            raise ActRefusedError("this network has no such relationship")
+            raise ActRejectedError("this network has no such relationship")
         if act.institution not in (act.broker, act.investor):
-            raise ActRefusedError("only the two sides agree on their rules")
+            raise ActRejectedError("only the two sides agree on their rules")
         if act.version != (due := self.next_version(act.broker, act.investor)):
-            raise ActRefusedError(f"these rules have version {act.version}; the next one is {due}")
+            raise ActRejectedError(f"these rules have version {act.version}; the next one is {due}")
         if act.from_trade_date <= day:
             text = f"they are for trades from {act.from_trade_date} on, and it is {day} already"
-            raise ActRefusedError(f"{text}: rules hold for days to come")
+            raise ActRejectedError(f"{text}: rules hold for days to come")
 
     def agree(self, act: AgreeRules, position: int) -> None:
         """Record agreed rules, which apply to the entries after `position`."""
@@ -98,7 +98,7 @@ class RulesHistory:
         ]
 
 
-def is_about(document: RulesDocument | None, act: AgreeRules) -> bool:
+def matches_agreement(document: RulesDocument | None, act: AgreeRules) -> bool:
     """Return whether a rules document has the parties, version and start date that an agreement names."""
     if document is None:
         return False

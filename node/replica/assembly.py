@@ -7,36 +7,36 @@ from functools import partial
 from zoneinfo import ZoneInfo
 
 from node.base.worker_process import Worker
-from node.casework.taking import Casework
-from node.clients.canonical_client import client_of
+from node.casework.recorder import CaseworkRecorder
+from node.clients.canonical_client import build_client
 from node.clients.client import Client
-from node.contracts.attesting import Attesting
-from node.contracts.deferral import Deferral
-from node.contracts.records import Records
-from node.contracts.results import Results
-from node.contracts.submissions import Submissions
-from node.contracts.versions import Contract, Versions, installed_contracts
-from node.inbound.client_changes import part_from_others
-from node.judges.judges import Judges
+from node.contracts.attester import Attester
+from node.contracts.deferral import DeferralQueue
+from node.contracts.finality import FinalityTracker
+from node.contracts.records import MatchStateCache
+from node.contracts.submissions import SubmissionProcessor
+from node.contracts.versions import MatchingVersion, VersionSelector, installed_contracts
+from node.inbound.client_changes import separate_client_data
+from node.judges.pool import MatchWorkerPool
 from node.keys.keyring import KeyRing
 from node.ledger.ledger import Ledger
 from node.network.network_file import Network
-from node.outbound.deliveries import Deliveries
-from node.publishing.flights import BlockKey
-from node.publishing.origins import Origins
-from node.register.ledger_time import Clock, machine_clock, microseconds_of, on_the_clock
-from node.register.register import Register
-from node.register.stored import stored_register
-from node.replica.acts import Governance
-from node.replica.application import EntryApplier, Handlers
-from node.replica.checkpoints import Checkpoints
-from node.replica.replica import Progress, Replica, Watcher
+from node.outbound.deliveries import DeliveryRouter
+from node.publishing.block_builder import BlockKey
+from node.publishing.origins import OriginRecorder
+from node.register.ledger_time import MicrosecondClock, machine_clock, to_local_time, to_microseconds
+from node.register.replay import load_network_state
+from node.register.state import NetworkState
+from node.replica.checkpoints import CheckpointHandler
+from node.replica.entry_applier import EntryApplier, EntryHandlers
+from node.replica.governance import GovernanceHandler
+from node.replica.replica import CatchUpReporter, Replica, Watcher
 from node.replica.shredding import Shredding
 from node.sealing.day_secrets import DaySecrets
-from node.sealing.documents import Documents
-from node.sealing.own_boxes import OwnBoxes
-from node.settlement.answers import CustodianAnswers
-from node.settlement.instructing import Instructing
+from node.sealing.document_store import DocumentStore
+from node.sealing.self_encryption import SelfCipher
+from node.settlement.custodian_responses import CustodianResponseHandler
+from node.settlement.instructor import SettlementInstructor
 from node.setup.settings import NodeSettings
 from node.store.set_aside import clear_other_alarms
 from node.store.store import Store
@@ -45,10 +45,10 @@ TAKEN_UP_MAX = 500  # of what has waited, in one transaction
 PASSED_OVER_MAX = 5_000  # blocks that are looked through in one
 
 
-MakeHandlers = Callable[[str, Register, KeyRing, Deliveries], Handlers]
+MakeHandlers = Callable[[str, NetworkState, KeyRing, DeliveryRouter], EntryHandlers]
 
 
-async def applying(
+async def build_replica(
     settings: NodeSettings,
     network: Network,
     ring: KeyRing,
@@ -59,20 +59,20 @@ async def applying(
     watcher: Watcher = lambda _, __: None,
     make_handlers: MakeHandlers | None = None,
     judges: Sequence[Worker] = (),
-) -> tuple[dict[str, Client], Deliveries, Handlers, Replica]:
+) -> tuple[dict[str, Client], DeliveryRouter, EntryHandlers, Replica]:
     """Build the clients, delivery queue, entry handlers and replica, and apply deferred entries."""
-    register = Register(network)
-    known = await store.write(lambda connection: stored_register(connection, network).now)
-    clients = {c.name: client_of(c, known, settings.provider_bic) for c in settings.clients}
-    await store.write(partial(part_from_others, clients=clients))
-    deliveries = Deliveries(settings.sp, clients, register.id.hex())
-    handlers = (make_handlers or handlers_for)(settings.sp, register, ring, deliveries)
+    register = NetworkState(network)
+    known = await store.write(lambda connection: load_network_state(connection, network).now)
+    clients = {c.name: build_client(c, known, settings.provider_bic) for c in settings.clients}
+    await store.write(partial(separate_client_data, clients=clients))
+    deliveries = DeliveryRouter(settings.sp, clients, register.id.hex())
+    handlers = (make_handlers or build_handlers)(settings.sp, register, ring, deliveries)
     application = EntryApplier(handlers, looks_ahead=True)
     await store.write(clear_other_alarms)
-    await store.write(application.learn_stored)
-    while await store.write(partial(application.take_up, count=TAKEN_UP_MAX)):
+    await store.write(application.load_stored)
+    while await store.write(partial(application.apply_deferred, count=TAKEN_UP_MAX)):
         pass
-    while await store.write(partial(application.take_passed_over, count=PASSED_OVER_MAX)):
+    while await store.write(partial(application.apply_skipped, count=PASSED_OVER_MAX)):
         pass
     replica = Replica(
         sp=settings.sp,
@@ -81,31 +81,31 @@ async def applying(
         ledger=ledger,
         application=application,
         changed=changed,
-        progress=Progress(watcher),
-        judges=Judges(judges, register, deliveries) if judges else None,
+        progress=CatchUpReporter(watcher),
+        judges=MatchWorkerPool(judges, register, deliveries) if judges else None,
     )
-    today = today_by(network, machine_clock)()
+    today = make_business_date_clock(network, machine_clock)()
     midnight = datetime.combine(today, time.min, ZoneInfo(network.time_zone))
-    origins = Origins(OwnBoxes(register.id, settings.sp, ring))
-    replica.own.read_origins(origins, microseconds_of(midnight))
+    origins = OriginRecorder(SelfCipher(register.id, settings.sp, ring))
+    replica.own.read_origins(origins, to_microseconds(midnight))
     deliveries.begin(today, lambda: replica.own.is_restoring)
     return clients, deliveries, handlers, replica
 
 
-def handlers_for(
+def build_handlers(
     sp: str,
-    register: Register,
+    register: NetworkState,
     ring: KeyRing,
-    deliveries: Deliveries,
-    contracts: Mapping[str, Contract] | None = None,
-) -> Handlers:
+    deliveries: DeliveryRouter,
+    contracts: Mapping[str, MatchingVersion] | None = None,
+) -> EntryHandlers:
     """Build the handlers of ledger entries. contracts: by id; defaults to those of this release."""
     keys = ring.keys
     secrets = DaySecrets(sp, register, ring)
-    records = Records()
-    deliveries.learn_from(records.get)
-    instructing = Instructing(register, deliveries)
-    results = Results(
+    records = MatchStateCache()
+    deliveries.set_record_source(records.get)
+    instructing = SettlementInstructor(register, deliveries)
+    results = FinalityTracker(
         sp=sp,
         register=register,
         secrets=secrets,
@@ -114,29 +114,29 @@ def handlers_for(
         records=records,
         instructing=instructing,
     )
-    submissions = Submissions(register, results, deliveries, records)
-    versions = Versions(register.contracts, installed_contracts() if contracts is None else contracts)
-    deferral = Deferral(register.contracts, versions)
-    documents = Documents(register, ring)
-    casework = Casework(register, secrets.own)
-    custodians = CustodianAnswers(register, secrets.own, instructing)
+    submissions = SubmissionProcessor(register, results, deliveries, records)
+    versions = VersionSelector(register.contracts, installed_contracts() if contracts is None else contracts)
+    deferral = DeferralQueue(register.contracts, versions)
+    documents = DocumentStore(register, ring)
+    casework = CaseworkRecorder(register, secrets.own)
+    custodians = CustodianResponseHandler(register, secrets.own, instructing)
     shredding = Shredding(register, secrets, submissions, keys, (casework, custodians))
-    return Handlers(
+    return EntryHandlers(
         register=register,
         secrets=secrets,
         documents=documents,
         deferral=deferral,
-        governance=Governance(register, secrets, shredding, deferral),
-        checkpoints=Checkpoints(sp, register, BlockKey(sp, register, ring.signing)),
+        governance=GovernanceHandler(register, secrets, shredding, deferral),
+        checkpoints=CheckpointHandler(sp, register, BlockKey(sp, register, ring.signing)),
         submissions=submissions,
         results=results,
-        attesting=Attesting(sp, register, secrets, keys),
+        attesting=Attester(sp, register, secrets, keys),
         casework=casework,
         custodians=custodians,
         instructing=instructing,
     )
 
 
-def today_by(network: Network, clock: Clock) -> Callable[[], date]:
+def make_business_date_clock(network: Network, clock: MicrosecondClock) -> Callable[[], date]:
     """Return a function that gives the current date in the network's time zone."""
-    return lambda: on_the_clock(clock(), network.time_zone).date()
+    return lambda: to_local_time(clock(), network.time_zone).date()

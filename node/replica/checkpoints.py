@@ -10,35 +10,35 @@ import time
 import structlog
 
 from adapters.messages import CodedText
-from node.base.few_lines import FewLines
+from node.base.log_throttle import ThrottledLog
 from node.ledger.checkpoint import (
     Checkpoint,
     CheckpointInvalidError,
     cosigner,
-    member_cosigned_at,
     network_origin,
     parse_checkpoint,
     sign_checkpoint,
+    verify_member_cosignature,
 )
 from node.ledger.entry import CheckpointEntry
 from node.ledger.tree import root
-from node.publishing.flights import BlockKey
+from node.publishing.block_builder import BlockKey
 from node.publishing.outbox import queue_public
-from node.register.register import Register
+from node.register.state import NetworkState
 from node.store import archive_table
-from node.store.alarms import clear_alarm, is_raised, raise_alarm
-from node.store.store import each, keep_setting, setting
+from node.store.alarms import clear_alarm, is_alarm_active, raise_alarm
+from node.store.store import fetch_all, read_setting, save_setting
 
 ENTRIES_PER_CHECKPOINT = 1_000
 
 log = structlog.get_logger(__name__)
-_lines = FewLines(log)
+_lines = ThrottledLog(log)
 
 
-class Checkpoints:
+class CheckpointHandler:
     """Signs this node's ledger checkpoints and verifies other members'. Writer thread only."""
 
-    def __init__(self, sp: str, register: Register, key: BlockKey) -> None:
+    def __init__(self, sp: str, register: NetworkState, key: BlockKey) -> None:
         self._sp = sp
         self._register = register
         self._key = key
@@ -46,9 +46,9 @@ class Checkpoints:
         self._queued = 0
         self._traffic = 0
 
-    def learn_stored(self, connection: sqlite3.Connection) -> None:
+    def load_stored(self, connection: sqlite3.Connection) -> None:
         """Load from the store the ledger size that the next checkpoint must cover."""
-        self._traffic = int(setting(connection, "traffic") or 0)
+        self._traffic = int(read_setting(connection, "traffic") or 0)
 
     def seen(self, position: int) -> None:
         """Note an entry other than a checkpoint, which the next checkpoint must cover."""
@@ -56,7 +56,7 @@ class Checkpoints:
 
     def finish(self, connection: sqlite3.Connection) -> None:
         """Store the size that the next checkpoint must cover, in the batch's transaction."""
-        keep_setting(connection, "traffic", str(self._traffic))
+        save_setting(connection, "traffic", str(self._traffic))
 
     def take(
         self, connection: sqlite3.Connection, sp: str, position: int, block_first: int, entry: CheckpointEntry
@@ -76,7 +76,9 @@ class Checkpoints:
         if not agrees:
             text = CodedText("alarm_diverged", sp=sp, size=said.size, position=position)
             raise_alarm(connection, f"diverged/{sp}", text)
-        elif is_raised(connection, f"diverged/{sp}") and self._covers_differences(connection, sp, said.size):
+        elif is_alarm_active(connection, f"diverged/{sp}") and self._covers_differences(
+            connection, sp, said.size
+        ):
             clear_alarm(connection, f"diverged/{sp}")
 
     def _covers_differences(self, connection: sqlite3.Connection, sp: str, size: int) -> bool:
@@ -99,7 +101,7 @@ class Checkpoints:
         key = self._register.signing_keys.get(sp)
         if key is None:
             raise CheckpointInvalidError("not of a member, since an act before it in the same block")
-        return said, member_cosigned_at(said, signatures[0], sp, key)
+        return said, verify_member_cosignature(said, signatures[0], sp, key)
 
     def is_due(self, connection: sqlite3.Connection) -> bool:
         """Whether there is traffic that this node has not signed, or a size that needs its signature.
@@ -109,7 +111,7 @@ class Checkpoints:
         own = max(self._queued, signed_size(connection, self._sp))
         if self._traffic > own:
             return True
-        sizes = each(
+        sizes = fetch_all(
             connection,
             "SELECT size, COUNT(DISTINCT sp) FROM checkpoint WHERE agrees = 1 AND size >= ? GROUP BY size",
             self._traffic,
@@ -127,7 +129,7 @@ class Checkpoints:
         key = self._key.now()
         if key is None or not self.is_due(connection):
             return
-        size = self._others(connection) or archive_table.entries_archived(connection)
+        size = self._others(connection) or archive_table.count_entries(connection)
         checkpoint = self._own(connection, size)
         assert checkpoint is not None, "the end of a block has a state"
         queue_public(

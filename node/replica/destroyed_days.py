@@ -8,22 +8,27 @@ import structlog
 
 from adapters.messages import CodedText
 from canonical.encoding import from_canonical_bytes
-from node.contracts.entry_judgements import ENTRY_JUDGEMENTS, EntryJudgement, EntryJudgements, differing
+from node.contracts.entry_judgements import (
+    ENTRY_JUDGEMENTS,
+    EntryJudgement,
+    EntryJudgements,
+    find_contradictions,
+)
 from node.ledger.entry import EntryKind
-from node.register.register import Register
-from node.replica.late_reading import sealed_between
-from node.sealing.day_secrets import DaySecrets, Relationship
-from node.sealing.sealing import DaySecret, SealingError, open_sealed
+from node.register.state import NetworkState
+from node.replica.skipped_entries import iter_sealed_entries
+from node.sealing.cipher import DaySecret, EncryptionError, decrypt_entry
+from node.sealing.day_secrets import DaySecrets, PartyPair
 from node.store import decided_table
 from node.store.alarms import raise_alarm
 
 log = structlog.get_logger(__name__)
 
 
-class JudgementsOfDestroyedDays:
+class DestroyedDayJudgements:
     """Reads members' judgements of entries that depended on a destroyed day. Writer thread only."""
 
-    def __init__(self, register: Register, secrets: DaySecrets) -> None:
+    def __init__(self, register: NetworkState, secrets: DaySecrets) -> None:
         self._register = register
         self._secrets = secrets
 
@@ -34,11 +39,11 @@ class JudgementsOfDestroyedDays:
         said = self._read(sp, position, plaintext, secret)
         if said is None or self._secrets.has_gaps(secret.broker, secret.investor):
             return
-        for about in differing(connection, said):
+        for about in find_contradictions(connection, said):
             _contradict(connection, about, sp)
 
     def judgements(
-        self, connection: sqlite3.Connection, since: int, before: int, sides: Relationship
+        self, connection: sqlite3.Connection, since: int, before: int, sides: PartyPair
     ) -> dict[int, EntryJudgement]:
         """Return by position the judgements from `since` on that no member contradicts."""
         found: dict[int, EntryJudgement] = {}
@@ -52,7 +57,7 @@ class JudgementsOfDestroyedDays:
             _contradict(connection, about, sp)
         return found
 
-    def mark_unknown(self, connection: sqlite3.Connection, before: int, sides: Relationship) -> None:
+    def mark_unknown(self, connection: sqlite3.Connection, before: int, sides: PartyPair) -> None:
         """Mark as unknown the trades open before a destroyed day that no member's judgements cover."""
         last = max((position for position, *_ in self._all(connection, 0, before, sides)), default=-1)
         for day, following in self._secrets.gaps(connection, *sides):
@@ -69,16 +74,16 @@ class JudgementsOfDestroyedDays:
         decided_table.spread_unknown(connection)
 
     def _all(
-        self, connection: sqlite3.Connection, since: int, before: int, sides: Relationship
+        self, connection: sqlite3.Connection, since: int, before: int, sides: PartyPair
     ) -> Iterator[tuple[int, str, EntryJudgements]]:
         """All that was said of a relationship: its place, by whom, and what."""
         held = self._secrets.key_ids(*sides)
-        for one in sealed_between(connection, since, before):
+        for one in iter_sealed_entries(connection, since, before):
             if one.entry.kind is EntryKind.STANDING and one.entry.key_id in held:
-                secret = self._secrets.to_open(one.entry)
+                secret = self._secrets.for_entry(one.entry)
                 assert secret is not None, "it is held"
-                with suppress(SealingError):
-                    plaintext = open_sealed(one.entry, secret, one.sp)
+                with suppress(EncryptionError):
+                    plaintext = decrypt_entry(one.entry, secret, one.sp)
                     said = self._read(one.sp, one.position, plaintext, secret)
                     if said is not None:
                         yield one.position, one.sp, said

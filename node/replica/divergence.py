@@ -17,18 +17,18 @@ from node.ledger.ledger import Ledger, LedgerUnavailableError
 from node.ledger.tree import subtree_hash
 from node.replica.replica import head
 from node.store.alarms import active_alarms, reword_alarm
-from node.store.store import Store, each
+from node.store.store import Store, fetch_all
 
 LOOK_SECONDS = 2.0
 
 log = structlog.get_logger(__name__)
 
 
-class PeerAnswerError(Exception):
+class PeerResponseError(Exception):
     """Another node's response to a hash request is invalid."""
 
 
-class Divergence:
+class DivergenceFinder:
     """Finds the first position at which another node's ledger differs, and names it in the alarm."""
 
     def __init__(self, sp: str, store: Store, ledger: Ledger) -> None:
@@ -43,12 +43,12 @@ class Divergence:
             group.create_task(self._look(), name="search for differences")
 
     async def _answer(self, question: bytes) -> bytes:
-        return await self._store.write(partial(answer_hash, question=question))
+        return await self._store.write(partial(serve_hash_request, question=question))
 
     async def _look(self) -> None:
         while True:
             for sp, size in await self._store.write(_to_find):
-                with suppress(LedgerUnavailableError, PeerAnswerError):  # asked again in a moment
+                with suppress(LedgerUnavailableError, PeerResponseError):  # asked again in a moment
                     position = await self.first_difference(sp, size)
                     await self._store.write(partial(_tell, sp=sp, position=position))
             await asyncio.sleep(LOOK_SECONDS)
@@ -71,11 +71,11 @@ class Divergence:
         question = cbor.encode([height, number, size])
         theirs = await self._ledger.ask(sp, question)
         if not theirs:
-            raise PeerAnswerError(f"{sp} does not have {size} entries")
-        return theirs != await self._store.write(partial(answer_hash, question=question))
+            raise PeerResponseError(f"{sp} does not have {size} entries")
+        return theirs != await self._store.write(partial(serve_hash_request, question=question))
 
 
-def answer_hash(connection: sqlite3.Connection, question: bytes) -> bytes:
+def serve_hash_request(connection: sqlite3.Connection, question: bytes) -> bytes:
     """Return the requested subtree hash of this node's ledger; empty if the request is invalid."""
     try:
         height, number, size = cbor.as_record(cbor.decode(question), int, int, int)
@@ -99,7 +99,7 @@ def _perfect_subtrees(size: int) -> list[tuple[int, int]]:
 
 def _to_find(connection: sqlite3.Connection) -> list[tuple[str, int]]:
     """The SPs that have signed another ledger, with the smallest size at which they did."""
-    return each(
+    return fetch_all(
         connection,
         "SELECT sp, MIN(size) FROM alarm"
         " CROSS JOIN checkpoint ON sp = substr(alarm.key, length('diverged/') + 1)"

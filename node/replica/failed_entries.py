@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from adapters.errors import YakujoError
 from node.ledger.entry import EntryKind
-from node.sealing.sealing import SealingError
+from node.sealing.cipher import EncryptionError
 from node.store.set_aside import WorkItem, WorkKind, savepoint, set_aside
 
 _SELF_CONTAINED = {
@@ -25,7 +25,7 @@ def apply_or_set_aside(
     try:
         with savepoint(connection):
             apply()
-    except (SealingError, YakujoError):
+    except (EncryptionError, YakujoError):
         raise
     except Exception as error:  # noqa: BLE001 - it is set aside with an alarm
         subject = f"applying {_SELF_CONTAINED[kind]} at position:{position}"

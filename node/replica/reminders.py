@@ -17,9 +17,9 @@ from canonical.message import Reminder
 from canonical.submission import Submission
 from node.ledger.entry import TimeEntry
 from node.publishing.outbox import queue_public, queue_submission
-from node.register.ledger_time import Clock, on_the_clock, stored_time
-from node.replica.application import Handlers
-from node.store.archive_table import entries_archived
+from node.register.ledger_time import MicrosecondClock, read_ledger_time, to_local_time
+from node.replica.entry_applier import EntryHandlers
+from node.store.archive_table import count_entries
 
 DAYS_BACK = 7  # trade dates whose deadlines are still told, where nobody could before
 PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 2.0, 600.0
@@ -27,10 +27,10 @@ PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 2.0, 600.0
 log = structlog.get_logger(__name__)
 
 
-class Reminders:
+class DeadlineMonitor:
     """Queues reminders for passed deadlines. clock: the one that times blocks. Writer thread only."""
 
-    def __init__(self, sp: str, handlers: Handlers, clock: Clock) -> None:
+    def __init__(self, sp: str, handlers: EntryHandlers, clock: MicrosecondClock) -> None:
         self._sp = sp
         self._handlers = handlers
         self._secrets = handlers.secrets
@@ -39,9 +39,9 @@ class Reminders:
         self._pause = PAUSE_SECONDS_MIN
         self._silent_until = 0
 
-    def look(self, connection: sqlite3.Connection) -> bool:
+    def poll(self, connection: sqlite3.Connection) -> bool:
         """Queue the reminders that are due, and return whether there were new ones."""
-        told, now = stored_time(connection), self._clock()
+        told, now = read_ledger_time(connection), self._clock()
         due = list(self._due(connection, told)) if told else []
         new = [reminder for reminder in due if reminder not in self._said]
         self._said = due  # those are on their way
@@ -55,8 +55,8 @@ class Reminders:
 
     def _due(self, connection: sqlite3.Connection, at: int) -> Iterator[Reminder]:
         """What is due at a time, of the relationships of which this node has all, for a side it acts for."""
-        now = on_the_clock(at, self._handlers.register.genesis.time_zone)
-        first, position = now.date() - datetime.timedelta(days=DAYS_BACK), entries_archived(connection)
+        now = to_local_time(at, self._handlers.register.genesis.time_zone)
+        first, position = now.date() - datetime.timedelta(days=DAYS_BACK), count_entries(connection)
         contract = self._handlers.deferral.contract(position)
         if contract is None:  # stopped, or not there: nothing is decided
             return
@@ -77,7 +77,7 @@ class Reminders:
         log.info("a deadline has passed", trade_date=str(reminder.trade_date), at=str(reminder.deadline))
 
     def _sender(self, broker: str, investor: str) -> str | None:
-        return next((lei for lei in (broker, investor) if self._secrets.speaks_for(lei)), None)
+        return next((lei for lei in (broker, investor) if self._secrets.acts_for(lei)), None)
 
     def _move_on(self, connection: sqlite3.Connection, now: int) -> None:
         """Have ledger time moved on: where most clocks are behind this one, not at every look."""

@@ -18,20 +18,20 @@ from typing import NamedTuple
 import structlog
 
 from adapters.messages import CodedText
-from node.judges.judges import Judges
-from node.judges.lot import NOTHING
+from node.judges.batch import NOTHING
+from node.judges.pool import MatchWorkerPool
 from node.ledger.block import Block, BlockFault, BlockInvalidError, block_digest, open_block
 from node.ledger.ledger import Ledger, LedgerGapError, LedgerUnavailableError
 from node.ledger.tree import EMPTY_ROOT, append, entry_leaf, root
-from node.publishing.publisher import ForeignBlockError, Landed, Landings, OwnBlocks
-from node.register.ledger_time import LedgerTime, moment
-from node.register.register import Register
-from node.replica.application import EntryApplier
-from node.replica.looking_ahead import Ahead, Judged, Reached, is_worth_looking, look_ahead
-from node.replica.passed_over import PassedOverBlocks
+from node.publishing.publisher import BlockReceipt, BlockReceipts, ForeignBlockError, OwnBlockTracker
+from node.register.ledger_time import LedgerTime, from_microseconds
+from node.register.state import NetworkState
+from node.replica.entry_applier import EntryApplier
+from node.replica.invalid_blocks import InvalidBlockHandler
+from node.replica.lookahead import LedgerCursor, WorkerInput, WorkerResult, is_worth_delegating, look_ahead
 from node.store import archive_table
-from node.store.alarms import clear_alarm, tell_alarms
-from node.store.store import Store, keep_setting, setting, settings_matching
+from node.store.alarms import clear_alarm, sync_alarms
+from node.store.store import Store, read_setting, save_setting, settings_matching
 
 SHOWN_EVERY_SECONDS = 2.0
 WORTH_TELLING_BLOCKS = 100
@@ -55,7 +55,7 @@ FOREIGN = "own blocks"  # what the alarm is about
 _STATE_TO_COME = bytes(32)
 
 
-class Progress:
+class CatchUpReporter:
     """Logs a node's progress in catching up with the ledger, and reports each step to `watcher`."""
 
     def __init__(self, watcher: Watcher = lambda _, __: None) -> None:
@@ -102,7 +102,7 @@ class Progress:
 
 
 @dataclass(frozen=True, slots=True)
-class Head:
+class LedgerHead:
     """The last applied block's sequence, the number of entries, and their Merkle root in hex."""
 
     sequence: int
@@ -122,13 +122,13 @@ class Replica:
         self,
         *,
         sp: str,
-        register: Register,
+        register: NetworkState,
         store: Store,
         ledger: Ledger,
         application: EntryApplier,
         changed: asyncio.Event,
-        progress: Progress,
-        judges: Judges | None = None,
+        progress: CatchUpReporter,
+        judges: MatchWorkerPool | None = None,
     ) -> None:
         self._judges = judges
         self._decides = True  # the writer itself, in the last batch
@@ -141,9 +141,9 @@ class Replica:
         self._progress = progress
         self._last_seq: dict[str, int] = {}
         self._time = LedgerTime()
-        self._passed_over = PassedOverBlocks(keeps_all=not sp)
-        self.own = OwnBlocks(sp)
-        self.landings = Landings()
+        self._passed_over = InvalidBlockHandler(keeps_all=not sp)
+        self.own = OwnBlockTracker(sp)
+        self.landings = BlockReceipts()
         self.caught_up = asyncio.Event()
         self.reached = 0
 
@@ -166,7 +166,7 @@ class Replica:
                 at, landed = await self._applied(batch, judged)
                 if self._judges is not None and self._decides:
                     coming = await coming.left_to_writer() if coming is not None else None
-                    await self._judges.forget()
+                    await self._judges.clear_caches()
                 self.reached = at.sequence
                 self._progress.note(at.sequence)
                 if not self.caught_up.is_set():
@@ -175,20 +175,22 @@ class Replica:
                     self.landings.tell(landed)
                 self._changed.set()
 
-    async def _applied(self, batch: Blocks, judged: Judged | None) -> tuple[Head, Landed | None]:
+    async def _applied(
+        self, batch: Blocks, judged: WorkerResult | None
+    ) -> tuple[LedgerHead, BlockReceipt | None]:
         try:
             return await self._store.write(partial(self._apply, batch=batch, judged=judged))
         except ForeignBlockError as error:  # for `yakujo status` of the node that has stopped
             found = {FOREIGN: CodedText("alarm_foreign_block", reason=error)}
-            await self._store.write(partial(tell_alarms, about=FOREIGN, found=found))
+            await self._store.write(partial(sync_alarms, about=FOREIGN, found=found))
             raise
 
-    async def _judged(self, batch: Blocks) -> Judged | None:
+    async def _judged(self, batch: Blocks) -> WorkerResult | None:
         """What judges have come to; None where the writer decides all that the batch holds."""
         return await self._decided(await self._ahead(batch, None), is_stored=True)
 
     async def _coming(
-        self, group: asyncio.TaskGroup, queue: "asyncio.Queue[tuple[int, bytes]]", judged: Judged | None
+        self, group: asyncio.TaskGroup, queue: "asyncio.Queue[tuple[int, bytes]]", judged: WorkerResult | None
     ) -> "_Coming | None":
         """Have judges decide the next batch, if it is there, while the writer stores what they came to."""
         if judged is None or queue.empty() or self._ahead_in_a_row == AHEAD_IN_A_ROW_MAX:
@@ -199,27 +201,27 @@ class Replica:
         ahead = await self._ahead(batch, judged.after)
         return _Coming(batch, group.create_task(self._decided(ahead, is_stored=False), name="judging"))
 
-    async def _ahead(self, batch: Blocks, before: Reached | None) -> Ahead | None:
-        if self._judges is None or not is_worth_looking(batch):
+    async def _ahead(self, batch: Blocks, before: LedgerCursor | None) -> WorkerInput | None:
+        if self._judges is None or not is_worth_delegating(batch):
             return None
         return await self._store.write(partial(self._look_ahead, batch=batch, before=before))
 
     def _look_ahead(
-        self, connection: sqlite3.Connection, batch: Blocks, before: Reached | None
-    ) -> Ahead | None:
+        self, connection: sqlite3.Connection, batch: Blocks, before: LedgerCursor | None
+    ) -> WorkerInput | None:
         """before: where this node will be when it comes to the batch; None where it is there."""
         if self.own.is_restoring:
             return None
         if before is None:
             at = head(connection)
-            before = Reached(at.sequence, at.size, self._last_seq, self._time)
+            before = LedgerCursor(at.sequence, at.size, self._last_seq, self._time)
         return look_ahead(self.application, before, batch)
 
-    async def _decided(self, ahead: Ahead | None, *, is_stored: bool) -> Judged | None:
+    async def _decided(self, ahead: WorkerInput | None, *, is_stored: bool) -> WorkerResult | None:
         if self._judges is None or ahead is None:
             return None
-        rows = await self._judges.judge(ahead.entries, ahead.after.sequence, is_stored=is_stored)
-        return Judged(rows, ahead.rests_on, ahead.after) if rows is not None else None
+        rows = await self._judges.match_entries(ahead.entries, ahead.after.sequence, is_stored=is_stored)
+        return WorkerResult(rows, ahead.rests_on, ahead.after) if rows is not None else None
 
     async def _height(self, reached: int) -> int:
         """The last sequence on the ledger, once it answers and has what this node has read of it before.
@@ -234,28 +236,28 @@ class Replica:
                 log.warning("the ledger does not answer yet", reason=str(error))
             await asyncio.sleep(PAUSE_SECONDS)
 
-    async def _note_caught_up(self, at: Head, target: int) -> None:
+    async def _note_caught_up(self, at: LedgerHead, target: int) -> None:
         if at.sequence >= target:
             await self._store.write(self._live)
             self._progress.end(at.sequence)
             self.caught_up.set()
 
-    def _begin(self, connection: sqlite3.Connection) -> Head:
+    def _begin(self, connection: sqlite3.Connection) -> LedgerHead:
         stored = settings_matching(connection, "seq/*")
         self._last_seq = {name.removeprefix("seq/"): int(value) for name, value in stored.items()}
-        self._time.learn_stored(connection)
+        self._time.load(connection)
         return head(connection)
 
     def _live(self, connection: sqlite3.Connection) -> None:
         """From here on own blocks are those that this store has made, and this node attests."""
         self.application.begin_live(connection)
-        self.own.is_live(connection)
+        self.own.finish_restore(connection)
         clear_alarm(connection, FOREIGN)
         self.application.finish(connection)
 
     def _apply(
-        self, connection: sqlite3.Connection, batch: Blocks, judged: Judged | None
-    ) -> tuple[Head, Landed | None]:
+        self, connection: sqlite3.Connection, batch: Blocks, judged: WorkerResult | None
+    ) -> tuple[LedgerHead, BlockReceipt | None]:
         """Apply a batch in one transaction; how far that is, and the own block that has landed by it.
 
         judged: what judges have come to; it does not count where what it rests on has changed since. What
@@ -263,17 +265,17 @@ class Replica:
         """
         at = head(connection)
         size = at.size
-        self._decides = judged is None or judged.rests_on != self.application.rests_on()
+        self._decides = judged is None or judged.rests_on != self.application.state_token()
         self.application.judged = NOTHING if judged is None or self._decides else judged.rows
         for number, (sequence, raw) in enumerate(batch):
             if sequence != at.sequence + number + 1:
                 raise LedgerGapError(at.sequence + number + 1, sequence)
             size = self._apply_one(connection, size, sequence, raw)
         self.application.finish(connection)
-        after = Head(batch[-1][0], size, root(connection, size).hex())
-        keep_setting(connection, "head", f"{after.sequence} {after.size} {after.root}")
+        after = LedgerHead(batch[-1][0], size, root(connection, size).hex())
+        save_setting(connection, "head", f"{after.sequence} {after.size} {after.root}")
         # What others wait to write is to go with the next block, which then shares the fsync that they need.
-        return after, self.own.follow(connection, make=not self._store.is_waited_for)
+        return after, self.own.take_receipt(connection, make=not self._store.has_waiting_jobs)
 
     def _apply_one(self, connection: sqlite3.Connection, size: int, sequence: int, raw: bytes) -> int:
         """Archive one block and, if it counts, apply its entries; the size after it."""
@@ -284,7 +286,7 @@ class Replica:
         kept = raw
         if fault is not None:
             self._passed_over.log(sequence, known, fault)
-            kept = self._passed_over.kept(connection, raw, fault)
+            kept = self._passed_over.bytes_to_archive(connection, raw, fault)
             known = known if kept is raw else (None, None)
         row = (sequence, kept, block_digest(raw), *known, size, entries, fault, _STATE_TO_COME, 0)
         archive_table.insert(connection, row)
@@ -297,8 +299,8 @@ class Replica:
         leaves = [entry_leaf(block.sp, block.seq, number, e) for number, e in enumerate(block.entries)]
         append(connection, size, leaves)
         self._last_seq[block.sp] = block.seq
-        keep_setting(connection, f"seq/{block.sp}", str(block.seq))
-        self.own.landed(connection, block, raw)
+        save_setting(connection, f"seq/{block.sp}", str(block.seq))
+        self.own.confirm(connection, block, raw)
         time = self._time.take(connection, block.sp, block.time, self._register.signing_keys)
         self.application.apply_block(connection, size, block, time)
 
@@ -309,8 +311,8 @@ class Replica:
         try:
             block = open_block(raw, self._register.signing_keys, self._register.id)
         except BlockInvalidError as error:
-            if not self._passed_over.was_under_way(connection, self._register, raw, error.reason):
-                self._passed_over.unsigned(connection, sequence, error, self._day())
+            if not self._passed_over.was_in_transit(connection, self._register, raw, error.reason):
+                self._passed_over.report_unsigned(connection, sequence, error, self._day())
             return None, error.reason.value
         last = self._last_seq.get(block.sp, 0)
         if block.seq > last + 1:
@@ -324,11 +326,11 @@ class Replica:
         row = archive_table.counted_block(connection, block.sp, block.seq)
         if row is None or row[1] == block_digest(raw):
             return BlockFault.REPEATED.value
-        self._passed_over.conflicting(connection, row[0], sequence, block, self._day())
+        self._passed_over.report_conflict(connection, row[0], sequence, block, self._day())
         return "conflicting"
 
     def _day(self) -> str:
-        return moment(self._time.now).date().isoformat()
+        return from_microseconds(self._time.now).date().isoformat()
 
     def _state(self) -> bytes:
         """A digest of all that is public beside the entries themselves, 32 bytes."""
@@ -341,9 +343,9 @@ class _Coming(NamedTuple):
     """A batch that judges decide while the one before it is stored."""
 
     batch: Blocks
-    judging: asyncio.Task[Judged | None] | None
+    judging: asyncio.Task[WorkerResult | None] | None
 
-    async def judged(self) -> Judged | None:
+    async def judged(self) -> WorkerResult | None:
         """What they have come to."""
         return await self.judging if self.judging is not None else None
 
@@ -362,13 +364,13 @@ def _batch(first: tuple[int, bytes], queue: "asyncio.Queue[tuple[int, bytes]]") 
     return batch
 
 
-def head(connection: sqlite3.Connection) -> Head:
+def head(connection: sqlite3.Connection) -> LedgerHead:
     """Return how far the store has applied the ledger."""
-    text = setting(connection, "head")
+    text = read_setting(connection, "head")
     if text is None:
-        return Head(0, 0, EMPTY_ROOT.hex())
+        return LedgerHead(0, 0, EMPTY_ROOT.hex())
     sequence, size, found = text.split()
-    return Head(int(sequence), int(size), found)
+    return LedgerHead(int(sequence), int(size), found)
 
 
 async def _feed(ledger: Ledger, after: int, queue: "asyncio.Queue[tuple[int, bytes]]") -> None:

@@ -1,8 +1,9 @@
 """A day that an institution has had destroyed: order, signatures and proofs remain, and nothing to read.
 
 In the transaction of the act goes all that this node keeps of the day in clear, and the day's secrets; after
-it, the private key that could open them again (node.daemon.duties). The contract forgets the day's trades at
-the nodes of both sides alike. The other party still reads what was its own as well, until it says the same.
+it, the private key that could open them again (node.daemon.periodic_tasks). The contract forgets the day's
+trades at the nodes of both sides alike. The other party still reads what was its own as well, until it says
+the same.
 """
 
 import datetime
@@ -12,20 +13,20 @@ from collections.abc import Iterable
 import structlog
 
 from adapters.messages import CodedText
-from node.casework.taking import Casework, delete_words
-from node.clients import refusal_log
-from node.contracts.deferral import deferred_shreds
-from node.contracts.entry_judgements import EntryJudgement, in_entries
-from node.contracts.submissions import Submissions
-from node.contracts.versions import Contract
-from node.history import fate
+from node.casework.recorder import CaseworkRecorder, delete_trade_notes
+from node.clients import rejection_log
+from node.contracts.deferral import list_deferred_shreds
+from node.contracts.entry_judgements import EntryJudgement, encode_judgements
+from node.contracts.submissions import SubmissionProcessor
+from node.contracts.versions import MatchingVersion
+from node.history import message_state
 from node.keys.node_keys import NodeKeys
 from node.publishing.outbox import queue_attestation, remove_with_keys
-from node.register.register import Register
-from node.sealing.day_secrets import DaySecrets, Relationship
-from node.sealing.sealing import DaySecret
-from node.settlement.answers import CustodianAnswers
-from node.store import delivery_table, instruction_table, outcome_table, said_table
+from node.register.state import NetworkState
+from node.sealing.cipher import DaySecret
+from node.sealing.day_secrets import DaySecrets, PartyPair
+from node.settlement.custodian_responses import CustodianResponseHandler
+from node.store import decrypted_table, delivery_table, instruction_table, outcome_table
 from node.store.alarms import raise_alarm
 from node.store.set_aside import remove_destroyed
 
@@ -37,11 +38,11 @@ class Shredding:
 
     def __init__(
         self,
-        register: Register,
+        register: NetworkState,
         secrets: DaySecrets,
-        submissions: Submissions,
+        submissions: SubmissionProcessor,
         keys: NodeKeys,
-        of_institutions: tuple[Casework, CustodianAnswers],
+        of_institutions: tuple[CaseworkRecorder, CustodianResponseHandler],
     ) -> None:
         self._register = register
         self._secrets = secrets
@@ -49,17 +50,19 @@ class Shredding:
         self._own = frozenset(keys.institutions)
         self._casework, self._custodians = of_institutions
 
-    def take(self, connection: sqlite3.Connection, lei: str, day: datetime.date, contract: Contract) -> None:
+    def take(
+        self, connection: sqlite3.Connection, lei: str, day: datetime.date, contract: MatchingVersion
+    ) -> None:
         """Forget an institution's day, as far as this node knows it. contract: of where it was ordered."""
-        of_the_day = [one for one in self._secrets.of_institution(lei) if one.day == day]
+        of_the_day = [one for one in self._secrets.for_institution(lei) if one.day == day]
         leaned = self._submissions.forget(connection, [one.key_id for one in of_the_day], contract)
-        sides = {(one.broker, one.investor) for one in self._secrets.of_institution(lei)}
+        sides = {(one.broker, one.investor) for one in self._secrets.for_institution(lei)}
         idle = [both for both in sides if self._secrets.is_idle_since(*both, day)]
         self._tell_what_stands(connection, of_the_day, idle, leaned)
-        waiting = deferred_shreds(connection)  # said later than this: they count when their turn comes
+        waiting = list_deferred_shreds(connection)  # said later than this: they count when their turn comes
         gone = [one for one in of_the_day if self._is_for_nobody_here(one, waiting)]
         self._custodians.forget(connection, lei, day)
-        is_left = self._casework.forget_deeds(connection, lei, day)
+        is_left = self._casework.delete_actions(connection, lei, day)
         if is_left or any(self._secrets.opens_without_day_key(connection, one.key_id) for one in gone):
             raise_alarm(connection, f"not destroyed/{day}", CodedText("alarm_not_destroyed", day=day))
         _purge(connection, [one.key_id for one in gone])
@@ -71,7 +74,7 @@ class Shredding:
         self,
         connection: sqlite3.Connection,
         of_the_day: Iterable[DaySecret],
-        idle: Iterable[Relationship],
+        idle: Iterable[PartyPair],
         leaned: dict[bytes, list[EntryJudgement]],
     ) -> None:
         """Queue what a node needs that judges the ledger anew without the day, also where nothing leaned.
@@ -81,10 +84,10 @@ class Shredding:
         gone = {one.key_id for one in of_the_day}
         for both in sorted({*idle, *((one.broker, one.investor) for one in of_the_day)}):
             last = self._secrets.latest(*both, gone)
-            if last is not None and any(self._secrets.speaks_for(lei) for lei in both):
+            if last is not None and any(self._secrets.acts_for(lei) for lei in both):
                 leaned.setdefault(last, [])
         for key_id, entries in leaned.items():
-            for said in in_entries(entries):
+            for said in encode_judgements(entries):
                 queue_attestation(connection, said, key_id, "standing")
 
     def _is_for_nobody_here(self, secret: DaySecret, waiting: frozenset[tuple[str, datetime.date]]) -> bool:
@@ -103,10 +106,17 @@ def _purge(connection: sqlite3.Connection, key_ids: Iterable[bytes]) -> None:
     """
     connection.execute("CREATE TEMP TABLE IF NOT EXISTS gone (position INTEGER, source TEXT)")
     for key_id in key_ids:
-        said_table.list_destroyed(connection, key_id)
-        delete_words(connection, key_id)
-    fate.list_destroyed_parts(connection)
+        decrypted_table.list_destroyed(connection, key_id)
+        delete_trade_notes(connection, key_id)
+    message_state.list_destroyed_parts(connection)
     remove_destroyed(connection, "gone")
-    for owner in (instruction_table, outcome_table, said_table, delivery_table, refusal_log, fate):
+    for owner in (
+        instruction_table,
+        outcome_table,
+        decrypted_table,
+        delivery_table,
+        rejection_log,
+        message_state,
+    ):
         owner.delete_destroyed(connection)
     connection.execute("DROP TABLE gone")

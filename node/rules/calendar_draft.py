@@ -22,12 +22,12 @@ _NEW_YEAR = {(1, 1): "年始休業日", (1, 2): "年始休業日", (1, 3): "年�
 ClosedDays = Mapping[date, str]
 
 
-class CalendarSeedError(YakujoError):
+class CalendarDraftError(YakujoError):
     """A market calendar cannot be drafted; the message gives the remedy."""
 
 
 @dataclass(frozen=True, slots=True)
-class Seed:
+class CalendarDraft:
     """A drafted market calendar. reasons: why each day is closed. source: a description of the data used."""
 
     calendar: Calendar
@@ -80,14 +80,14 @@ _DRAFTS = {
 }
 
 
-def seeded(name: str, first_year: int, last_year: int) -> Seed:
-    """Draft the named market's calendar for a range of whole years. Raises CalendarSeedError."""
+def draft_calendar(name: str, first_year: int, last_year: int) -> CalendarDraft:
+    """Draft the named market's calendar for a range of whole years. Raises CalendarDraftError."""
     draft = _DRAFTS.get(name)
     if draft is None:
         known = ", ".join(_DRAFTS)
-        raise CalendarSeedError(f"there is no draft for the calendar {name}: there are {known}")
+        raise CalendarDraftError(f"there is no draft for the calendar {name}: there are {known}")
     if not _FIRST_YEAR <= first_year <= last_year <= _LAST_YEAR or last_year - first_year >= YEARS_MAX:
-        raise CalendarSeedError(
+        raise CalendarDraftError(
             f"give a first and a last year between {_FIRST_YEAR} and {_LAST_YEAR}, at most {YEARS_MAX} years"
         )
     first, last = date(first_year, 1, 1), date(last_year, 12, 31)
@@ -95,10 +95,10 @@ def seeded(name: str, first_year: int, last_year: int) -> Seed:
     reasons = {day: holidays[day] for day in _weekdays(first, last) if day in holidays}
     calendar = Calendar(name=name, first=first, last=last, closed=tuple(reasons))
     library = f"{draft.library} {version(draft.library)}"
-    return Seed(calendar, reasons, draft.source.format(library=library))
+    return CalendarDraft(calendar, reasons, draft.source.format(library=library))
 
 
-def as_toml(seed: Seed) -> str:
+def format_calendar(seed: CalendarDraft) -> str:
     """Format a drafted calendar as TOML for a plan or network file, with each closed day's reason."""
     calendar = seed.calendar
     days = "".join(f"    {day.isoformat()}, # {seed.reasons[day]}\n" for day in calendar.closed)
@@ -116,7 +116,7 @@ def _library(name: str) -> Any:
         return import_module(name)
     except ImportError as error:
         text = f"this needs the library {name}: install yakujo[calendars]"
-        raise CalendarSeedError(text) from error
+        raise CalendarDraftError(text) from error
 
 
 def _weekdays(first: date, last: date) -> list[date]:

@@ -23,11 +23,11 @@ from canonical.rules.rounding import Mode
 from canonical.rules.spread import By, Remainder, Spread
 from canonical.rules.timetable import Settlement
 from canonical.rules.tolerance import Code, Holder
-from node.base.printed import PrintedModel
-from node.base.toml_files import place_of
+from node.base.output_model import OutputModel
+from node.base.toml_files import format_location
 from node.rules.document import RulesDocument
 
-Line = tuple[str, str]
+RuleLine = tuple[str, str]
 """A rule's location in the document, and its description."""
 
 WAYS = {
@@ -68,7 +68,7 @@ LEVELS = {
 HEAD = ("broker", "investor", "version", "from_trade_date")
 
 
-def lines_of(rules: Rules) -> Iterator[Line]:
+def describe_rules(rules: Rules) -> Iterator[RuleLine]:
     """Yield the location and English description of every rule, in document order."""
     agreeing, compare = rules.agreeing, rules.compare
     yield "agreeing.way", WAYS[agreeing.way]
@@ -95,12 +95,15 @@ def lines_of(rules: Rules) -> Iterator[Line]:
         ("settlement", compare.settlement or SettlementCompared()),
     ):
         for field, tolerance in compared.tolerances.items():
-            yield f"compare.{level}.{field}", tolerance_words(tolerance)
+            yield f"compare.{level}.{field}", describe_tolerance(tolerance)
     average = rules.average_price
     yield "average_price", f"{MODES[average.mode]} to {average.decimals} decimals"
     yield "gross", f"quantity x price, {MODES[rules.gross]} to the currency's minor units"
     lot = rules.allocation.lot
-    yield "allocation.lot", f"in lots of {number(lot)}" if lot else "in single units, as no lot is agreed"
+    yield (
+        "allocation.lot",
+        f"in lots of {format_number(lot)}" if lot else "in single units, as no lot is agreed",
+    )
     yield "allocation.remainder", REMAINDERS[rules.allocation.remainder]
     yield from _commission(rules.commission)
     yield from _tax(rules.consumption_tax)
@@ -119,7 +122,7 @@ def lines_of(rules: Rules) -> Iterator[Line]:
     yield "provisional_after_seconds", told if wait else "results wait until the other side's node is back"
 
 
-def tolerance_words(tolerance: Tolerance) -> str:
+def describe_tolerance(tolerance: Tolerance) -> str:
     """Describe in English how one field is compared between the two sides."""
     holds = HOLDERS[tolerance.holds]
     match tolerance.code:
@@ -132,26 +135,26 @@ def tolerance_words(tolerance: Tolerance) -> str:
         case Code.TELL:
             return "both sides hear what differs, and the trade matches all the same"
         case Code.PTOL:
-            return f"within {number(tolerance.percent)} % of the larger figure; {holds}"
+            return f"within {format_number(tolerance.percent)} % of the larger figure; {holds}"
         case Code.PTMX:
-            most = f"and within {number(tolerance.maximum)}"
-            return f"within {number(tolerance.percent)} % of the larger figure {most}; {holds}"
+            most = f"and within {format_number(tolerance.maximum)}"
+            return f"within {format_number(tolerance.percent)} % of the larger figure {most}; {holds}"
         case Code.MNMX:
-            below, above = number(tolerance.below), number(tolerance.above)
+            below, above = format_number(tolerance.below), format_number(tolerance.above)
             return f"the broker's figure at most {below} below and {above} above the asset manager's; {holds}"
 
 
-def number(value: Decimal | None) -> str:
+def format_number(value: Decimal | None) -> str:
     """Format a decimal with thousands separators, such as 50,000,000."""
     return f"{Decimal(plain(value or Decimal(0))):,f}"
 
 
-def rate_words(rate: Decimal) -> str:
+def format_rate(rate: Decimal) -> str:
     """Format a rate in percent and basis points, such as 0.1 % (10 bp)."""
     return f"{plain(rate * 100)} % ({plain(rate * 10_000)} bp)"
 
 
-def spread_words(spread: Spread) -> str:
+def describe_spread(spread: Spread) -> str:
     """Describe in English how a block-level charge is divided among the funds."""
     by = "quantity" if spread.by is By.QUANTITY else "gross amount"
     rest = (
@@ -162,20 +165,20 @@ def spread_words(spread: Spread) -> str:
     return f"in proportion to {by}; {rest}"
 
 
-def tariff_words(tariff: Tariff) -> str:
+def describe_tariff(tariff: Tariff) -> str:
     """Describe in English which orders a commission tariff covers and what it charges."""
     order = f"{tariff.order_format} orders" if tariff.order_format else "orders of any format"
     where = f"on {tariff.venue}" if tariff.venue else "anywhere"
     bands = "; ".join(_band(tariff, place) for place in range(len(tariff.bands)))
     limits = "".join(_limits(tariff))
-    less = f"; less {number(tariff.discount_percent)} %" if tariff.discount_percent else ""
+    less = f"; less {format_number(tariff.discount_percent)} %" if tariff.discount_percent else ""
     charged = f"{bands}{less}{limits}" if tariff.discounted is Discounted.FIRST else f"{bands}{limits}{less}"
     return f"{order} {where}: {charged}"
 
 
 def _band(tariff: Tariff, place: int) -> str:
     band = tariff.bands[place]
-    above = f"above {number(band.above)}: " if place else ""
+    above = f"above {format_number(band.above)}: " if place else ""
     part = " of the part above" if place and tariff.applied is Bands.MARGINAL else ""
     return f"{above}{_charged(band)}{part}"
 
@@ -183,55 +186,55 @@ def _band(tariff: Tariff, place: int) -> str:
 def _charged(charged: Band | FeeRule) -> str:
     parts = []
     if charged.rate:
-        parts.append(rate_words(charged.rate))
+        parts.append(format_rate(charged.rate))
     if charged.per_share:
-        parts.append(f"{number(charged.per_share)} a share")
+        parts.append(f"{format_number(charged.per_share)} a share")
     if charged.flat:
-        parts.append(number(charged.flat))
+        parts.append(format_number(charged.flat))
     return " + ".join(parts) or "nothing"
 
 
 def _limits(limits: Tariff | FeeRule) -> Iterator[str]:
     if limits.minimum is not None:
-        yield f"; at least {number(limits.minimum)}"
+        yield f"; at least {format_number(limits.minimum)}"
     if limits.maximum is not None:
-        yield f"; at most {number(limits.maximum)}"
+        yield f"; at most {format_number(limits.maximum)}"
 
 
-def _commission(commission: Commission | None) -> Iterator[Line]:
+def _commission(commission: Commission | None) -> Iterator[RuleLine]:
     if commission is None:
         yield "commission", "none is agreed, so the shared calculation cannot be used"
         return
     yield "commission.level", LEVELS[commission.level]
     yield "commission.rounding", MODES[commission.rounding]
     if commission.level is Level.BLOCK:
-        yield "commission.spread", spread_words(commission.spread)
+        yield "commission.spread", describe_spread(commission.spread)
     for place, tariff in enumerate(commission.tariffs, start=1):
-        yield f"commission.tariffs[{place}]", tariff_words(tariff)
+        yield f"commission.tariffs[{place}]", describe_tariff(tariff)
 
 
-def _tax(tax: ConsumptionTax) -> Iterator[Line]:
+def _tax(tax: ConsumptionTax) -> Iterator[RuleLine]:
     yield "consumption_tax.level", LEVELS[tax.level]
     yield "consumption_tax.rounding", MODES[tax.rounding]
     if tax.level is Level.BLOCK:
-        yield "consumption_tax.spread", spread_words(tax.spread)
+        yield "consumption_tax.spread", describe_spread(tax.spread)
     yield "consumption_tax.on_fees", "on commission and fees" if tax.on_fees else "on commission alone"
     rates = ", ".join(f"{plain(rate.rate * 100)} % from {rate.since}" for rate in tax.rates)
     yield "consumption_tax.rates", rates
 
 
-def _fees(fees: tuple[FeeRule, ...]) -> Iterator[Line]:
+def _fees(fees: tuple[FeeRule, ...]) -> Iterator[RuleLine]:
     if not fees:
         yield "fees", "none"
     for place, fee in enumerate(fees, start=1):
         on = f"on a {fee.side}" if fee.side else "on buys and sales"
         charged = f"{_charged(fee)}{''.join(_limits(fee))}"
-        spread = f", {spread_words(fee.spread)}" if fee.level is Level.BLOCK else ""
+        spread = f", {describe_spread(fee.spread)}" if fee.level is Level.BLOCK else ""
         text = f"{fee.kind} {on}: {charged}; {LEVELS[fee.level]}, {MODES[fee.rounding]}{spread}"
         yield f"fees[{place}]", text
 
 
-class RuleShown(PrintedModel):
+class RuleDescription(OutputModel):
     """One rule in English. stated: the document sets it explicitly rather than using the default."""
 
     place: str
@@ -239,14 +242,14 @@ class RuleShown(PrintedModel):
     stated: bool
 
 
-class DocumentShown(PrintedModel):
+class RulesDescription(OutputModel):
     """A rules document as JSON data, with an English description of each rule."""
 
     document: dict[str, Any]
-    rules: tuple[RuleShown, ...]
+    rules: tuple[RuleDescription, ...]
 
 
-class RuleDifference(PrintedModel):
+class RuleDifference(OutputModel):
     """A rule that differs between two documents. before, after: None if that document lacks it."""
 
     place: str
@@ -254,13 +257,13 @@ class RuleDifference(PrintedModel):
     after: str | None
 
 
-def shown(document: RulesDocument) -> DocumentShown:
+def describe_document(document: RulesDocument) -> RulesDescription:
     """Describe every rule of a document, including those left at their defaults."""
     rules = tuple(
-        RuleShown(place=place, text=text, stated=_is_stated(document.rules, place))
-        for place, text in lines_of(document.rules)
+        RuleDescription(place=place, text=text, stated=_is_stated(document.rules, place))
+        for place, text in describe_rules(document.rules)
     )
-    return DocumentShown(document=document.model_dump(mode="json", exclude_none=True), rules=rules)
+    return RulesDescription(document=document.model_dump(mode="json", exclude_none=True), rules=rules)
 
 
 def _is_stated(rules: Rules, place: str) -> bool:
@@ -276,7 +279,7 @@ def _is_stated(rules: Rules, place: str) -> bool:
     return True
 
 
-def gathered(rules: Sequence[RuleShown]) -> Iterator[RuleShown]:
+def group_compare_rules(rules: Sequence[RuleDescription]) -> Iterator[RuleDescription]:
     """Merge the fields of a level that are compared alike into one line: compare.fund: side, instrument."""
     fields: dict[tuple[str, str, bool], list[str]] = {}
     for rule in rules:
@@ -290,10 +293,10 @@ def gathered(rules: Sequence[RuleShown]) -> Iterator[RuleShown]:
         elif not told:
             told = True
             for (level, text, stated), names in fields.items():
-                yield RuleShown(place=f"{level}: {', '.join(names)}", text=text, stated=stated)
+                yield RuleDescription(place=f"{level}: {', '.join(names)}", text=text, stated=stated)
 
 
-def differences(old: RulesDocument, new: RulesDocument) -> tuple[RuleDifference, ...]:
+def diff_rules(old: RulesDocument, new: RulesDocument) -> tuple[RuleDifference, ...]:
     """Return the rules and header fields that differ between two documents, defaults included.
 
     Changes without effect, such as the spread of a charge that is made per fund, are listed too.
@@ -312,7 +315,7 @@ def _different(before: dict[str, str], after: dict[str, str]) -> Iterator[RuleDi
 
 def _words(document: RulesDocument) -> dict[str, str]:
     head = {name: str(getattr(document, name)) for name in HEAD}
-    return {**head, **{f"rules.{place}": text for place, text in lines_of(document.rules)}}
+    return {**head, **{f"rules.{place}": text for place, text in describe_rules(document.rules)}}
 
 
 def _leaves(value: Any, steps: tuple[int | str, ...] = ()) -> Iterator[tuple[str, str]]:
@@ -324,4 +327,4 @@ def _leaves(value: Any, steps: tuple[int | str, ...] = ()) -> Iterator[tuple[str
         for number, each in enumerate(value):
             yield from _leaves(each, (*steps, number))
     else:
-        yield place_of(steps), "nothing" if value is None else str(value)
+        yield format_location(steps), "nothing" if value is None else str(value)

@@ -20,7 +20,7 @@ from canonical.base import WHOLE_NUMBER_MAX, Canonical
 from canonical.identifiers import Lei
 from canonical.problems import Rule, violation
 from canonical.rules import Rules
-from node.base.toml_files import made_of, tables_in
+from node.base.toml_files import read_toml, validate_model
 
 SIZE_BYTES_MAX = 1024 * 1024
 
@@ -49,9 +49,9 @@ class RulesDocument(Canonical):
 
 def load_rules(path: Path) -> RulesDocument:
     """Load the rules document in `path`. Raises RulesDocumentError listing all errors."""
-    return made_of(RulesDocument, read_tree(path), RulesDocumentError, f"{path}: ")
+    return validate_model(RulesDocument, read_rules_toml(path), RulesDocumentError, f"{path}: ")
 
 
-def read_tree(path: Path) -> dict[str, Any]:
+def read_rules_toml(path: Path) -> dict[str, Any]:
     """Parse a TOML file of at most SIZE_BYTES_MAX. Raises RulesDocumentError."""
-    return tables_in(path, RulesDocumentError, SIZE_BYTES_MAX)
+    return read_toml(path, RulesDocumentError, SIZE_BYTES_MAX)

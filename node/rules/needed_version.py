@@ -6,7 +6,7 @@ from canonical.rules import Rules
 _KEY = "own_figures_first"
 
 
-def version_missing(rules: Rules, contract: str | None) -> str | None:
+def find_version_problem(rules: Rules, contract: str | None) -> str | None:
     """Return an error text if the rules need a newer matching version than the active one, else None.
 
     contract: the name or id of the active version; None if matching is stopped.

@@ -11,7 +11,7 @@ from typing import Annotated, Any, NamedTuple
 
 from pydantic import BeforeValidator, Field, ValidationError, model_validator
 
-from adapters.unreadable import unreadable
+from adapters.file_errors import describe_read_error
 from canonical.amounts import Currency, total
 from canonical.base import Canonical
 from canonical.calculation.allocation import allocate
@@ -28,9 +28,9 @@ from canonical.rules import Rules
 from canonical.rules.figures import Amount, UnitPrice, Units
 from canonical.rules.spread import Remainder
 from canonical.trade import FUNDS_MAX, BlockFigures, OrderFormat, Side
-from node.base.printed import PrintedModel
-from node.base.toml_files import made_of
-from node.rules.document import RulesDocumentError, read_tree
+from node.base.output_model import OutputModel
+from node.base.toml_files import validate_model
+from node.rules.document import RulesDocumentError, read_rules_toml
 
 EXECUTIONS_MAX = 10_000
 
@@ -40,14 +40,14 @@ def _account(value: Any) -> Any:
     return {"code": value} if isinstance(value, str) else value
 
 
-class TriedExecution(Canonical):
+class SampleExecution(Canonical):
     """One execution of a sample trade's block."""
 
     quantity: Units
     price: UnitPrice
 
 
-class TriedFund(Canonical):
+class SampleFund(Canonical):
     """A fund of a sample trade. quantity: its allocation; or ordered: its order, which the rules allocate."""
 
     account: Annotated[FundAccount, BeforeValidator(_account)]
@@ -57,7 +57,7 @@ class TriedFund(Canonical):
     accrued: Amount | None = None
 
 
-class TriedTrade(Canonical):
+class RulesSampleTrade(Canonical):
     """A trade for previewing rules: quantity and price, or executions. isin, calendar: for settlement."""
 
     side: Side
@@ -66,14 +66,14 @@ class TriedTrade(Canonical):
     currency: Currency = "JPY"
     quantity: Units | None = None
     price: UnitPrice | None = None
-    executions: Annotated[tuple[TriedExecution, ...], Field(max_length=EXECUTIONS_MAX)] = ()
+    executions: Annotated[tuple[SampleExecution, ...], Field(max_length=EXECUTIONS_MAX)] = ()
     venue: Mic | None = None
     order_format: OrderFormat | None = None
-    funds: Annotated[tuple[TriedFund, ...], Field(min_length=1, max_length=FUNDS_MAX)]
+    funds: Annotated[tuple[SampleFund, ...], Field(min_length=1, max_length=FUNDS_MAX)]
     calendar: Calendar | None = None
 
     @model_validator(mode="after")
-    def _complete(self) -> "TriedTrade":
+    def _complete(self) -> "RulesSampleTrade":
         if bool(self.executions) is (self.quantity is not None and self.price is not None):
             raise violation(Rule.REQUIRED, "give either quantity and price, or executions, but not both")
         given = {(fund.quantity is None, fund.ordered is None) for fund in self.funds}
@@ -82,7 +82,7 @@ class TriedTrade(Canonical):
         return self
 
 
-class Trial(PrintedModel):
+class SampleTradeResult(OutputModel):
     """A sample trade's calculated figures and settlement date. problems: why either is missing."""
 
     settlement_date: datetime.date | None = None
@@ -90,7 +90,7 @@ class Trial(PrintedModel):
     problems: tuple[Problem, ...] = ()
 
 
-class _Tried(NamedTuple):
+class _TrialInput(NamedTuple):
     """The deal to calculate, with the ISIN and calendar if the trade file has them."""
 
     deal: Deal | Problem
@@ -98,13 +98,13 @@ class _Tried(NamedTuple):
     calendar: Calendar | None = None
 
 
-def try_trade(
+def calculate_sample_trade(
     rules: Rules,
     path: Path,
     remainder: Remainder,
     calendars: tuple[Calendar, ...] = (),
     markets: tuple[Market, ...] = (),
-) -> Trial:
+) -> SampleTradeResult:
     """Calculate the trade in `path` under `rules`. Raises RulesDocumentError if the file is invalid.
 
     remainder: who gets a spread's remainder if the rules do not say. calendars: for the settlement date of a
@@ -112,7 +112,7 @@ def try_trade(
     """
     deal, isin, calendar = _of_message(path) if path.suffix == ".json" else _of_file(rules, path)
     if isinstance(deal, Problem):
-        return Trial(problems=(deal,))
+        return SampleTradeResult(problems=(deal,))
     market = market_for(markets, isin, deal.trade_date) if isin is not None else None
     rules = market.rules_on(deal.trade_date, rules, calendars) if market is not None else rules
     calendar = calendar or calendar_named(calendars, rules.settlement.calendar)
@@ -121,20 +121,20 @@ def try_trade(
     problems = () if isinstance(found, Calculation) else found
     if isinstance(settles, Problem):
         problems = (*problems, settles)
-    return Trial(
+    return SampleTradeResult(
         settlement_date=settles if isinstance(settles, datetime.date) else None,
         calculation=found if isinstance(found, Calculation) else None,
         problems=problems,
     )
 
 
-def _of_file(rules: Rules, path: Path) -> _Tried:
-    trade = made_of(TriedTrade, read_tree(path), RulesDocumentError, f"{path}: ")
+def _of_file(rules: Rules, path: Path) -> _TrialInput:
+    trade = validate_model(RulesSampleTrade, read_rules_toml(path), RulesDocumentError, f"{path}: ")
     executions = [(execution.quantity, execution.price) for execution in trade.executions]
     quantity = trade.quantity or total(quantity for quantity, _ in executions)
     parts = _parts(trade, quantity, rules)
     if isinstance(parts, Problem):
-        return _Tried(parts, trade.isin)
+        return _TrialInput(parts, trade.isin)
     portions = [
         Portion(account=fund.account, quantity=part, price=fund.price, accrued=fund.accrued)
         for fund, part in zip(trade.funds, parts, strict=True)
@@ -150,20 +150,20 @@ def _of_file(rules: Rules, path: Path) -> _Tried:
         order_format=trade.order_format,
         portions=tuple(portions),
     )
-    return _Tried(deal, trade.isin, trade.calendar)
+    return _TrialInput(deal, trade.isin, trade.calendar)
 
 
-def _parts(trade: TriedTrade, quantity: Decimal, rules: Rules) -> Sequence[Decimal] | Problem:
+def _parts(trade: RulesSampleTrade, quantity: Decimal, rules: Rules) -> Sequence[Decimal] | Problem:
     given = [fund.quantity for fund in trade.funds if fund.quantity is not None]
     ordered = [fund.ordered for fund in trade.funds if fund.ordered is not None]
     return given or allocate(quantity, ordered, rules.allocation)
 
 
-def _of_message(path: Path) -> _Tried:
+def _of_message(path: Path) -> _TrialInput:
     try:
         message = MESSAGE.validate_json(path.read_bytes())
     except OSError as error:
-        raise RulesDocumentError(unreadable(path, error)) from error
+        raise RulesDocumentError(describe_read_error(path, error)) from error
     except ValidationError as error:
         first = error.errors(include_url=False)[0]
         place = ".".join(str(step) for step in first["loc"]) or "its JSON"
@@ -178,7 +178,7 @@ def _of_message(path: Path) -> _Tried:
                 f"{path} is a message of kind {message.kind}, which has no quantities per fund: name an"
                 " allocation"
             )
-    return _Tried(deal, message.terms.instrument.isin)
+    return _TrialInput(deal, message.terms.instrument.isin)
 
 
 def _block(message: Confirmation | InvestorCalculation) -> BlockFigures:

@@ -18,22 +18,22 @@ from typing import TypeAlias
 from adapters.errors import YakujoError
 from node.keys.keyring import KeyRing
 from node.ledger.entry import GrantEntry, KeyEntry, SealedEntry, decode_entry, encode_entry
-from node.register.register import Register
-from node.sealing.own_secrets import OwnSecrets
-from node.sealing.sealing import (
+from node.register.state import NetworkState
+from node.sealing.cipher import (
     FIRST,
+    BadCiphertextError,
     DaySecret,
-    OpenedSecret,
-    Readers,
-    SealBrokenError,
+    DecryptedSecret,
+    ReaderKeys,
+    decrypt_grant,
+    decrypt_secret,
+    encrypt_secret,
     new_secret,
-    open_grant,
-    open_secret,
-    seal_secret,
 )
-from node.store.store import each
+from node.sealing.institution_secrets import InstitutionSecrets
+from node.store.store import fetch_all
 
-Relationship: TypeAlias = tuple[str, str]
+PartyPair: TypeAlias = tuple[str, str]
 """The LEIs of a relationship's broker and investor."""
 
 
@@ -42,7 +42,7 @@ class SecretsUnreadableError(YakujoError):
 
 
 @dataclass(slots=True)
-class Chain:
+class SecretChain:
     """The state of one relationship's chain of day secrets.
 
     last: the key id of the current secret, for business day `day`. retired: it may no longer encrypt.
@@ -60,25 +60,25 @@ class Chain:
 class DaySecrets:
     """This node's day secrets, which it decrypts and creates. own: the secrets of single institutions."""
 
-    def __init__(self, sp: str, register: Register, ring: KeyRing) -> None:
+    def __init__(self, sp: str, register: NetworkState, ring: KeyRing) -> None:
         self._sp = sp
         self._register = register
         self._ring = ring
         self._by_id: dict[bytes, DaySecret] = {}
-        self._chains: dict[Relationship, Chain] = {}
+        self._chains: dict[PartyPair, SecretChain] = {}
         self._destroyed: dict[bytes, str] = {}
-        self.own = OwnSecrets(register, ring)
+        self.own = InstitutionSecrets(register, ring)
 
-    def learn(
+    def apply_key_entry(
         self, connection: sqlite3.Connection, entry: KeyEntry, position: int, sp: str
     ) -> DaySecret | None:
         """Process a key entry from a block of `sp`; return its secret if readable here and valid.
 
-        Raises SealBrokenError for an entry that no honest author would write.
+        Raises BadCiphertextError for an entry that no honest author would write.
         """
         row = (entry.key_id, entry.day.isoformat())
         connection.execute("INSERT OR IGNORE INTO known_key VALUES (?, ?)", row)
-        opened = self._opened(entry, self._ring.keys.opening_keys(entry.day))
+        opened = self._opened(entry, self._ring.keys.decryption_keys(entry.day))
         if opened is None:
             self._note_destroyed(connection, entry, position)
             return None
@@ -89,47 +89,47 @@ class DaySecrets:
         before = self._chains.get(_relationship(secret))
         self._by_id[secret.key_id] = secret
         store_day_key(connection, entry, position)
-        chain = Chain(secret.key_id, secret.day)
+        chain = SecretChain(secret.key_id, secret.day)
         goes_on = before is not None and before.complete and not self._has_missed(secret, before)
         chain.complete = goes_on or self._reaches_back(connection, secret)
         self._keep_chain(connection, _relationship(secret), chain)
         return secret
 
-    def learn_grant(
+    def apply_grant(
         self, connection: sqlite3.Connection, entry: GrantEntry, position: int, sp: str
     ) -> DaySecret | None:
         """Process a grant from a block of `sp`; return its secret if it is readable here and new."""
         if entry.key_id in self._by_id:
             return None
-        opened = self._opened(entry, self._ring.keys.opening_keys(entry.day))
+        opened = self._opened(entry, self._ring.keys.decryption_keys(entry.day))
         if opened is None:
             return None
         self._check_author(opened.secret, sp)
         known = connection.execute("SELECT 1 FROM known_key WHERE key_id = ?", (entry.key_id,)).fetchone()
         if known is None:
-            raise SealBrokenError(f"{sp} granted a secret that was never on the ledger")
+            raise BadCiphertextError(f"{sp} granted a secret that was never on the ledger")
         self._by_id[entry.key_id] = opened.secret
         store_day_key(connection, entry, position)
         self._complete(connection, _relationship(opened.secret))
         return opened.secret
 
-    def learn_stored(self, connection: sqlite3.Connection) -> None:
+    def load(self, connection: sqlite3.Connection) -> None:
         """Decrypt the day secrets in the store. Raises SecretsUnreadableError."""
-        for (raw,) in each(connection, "SELECT entry FROM day_key ORDER BY position"):
+        for (raw,) in fetch_all(connection, "SELECT entry FROM day_key ORDER BY position"):
             entry = decode_entry(raw)
             assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
-            opened = self._opened(entry, self._ring.keys.opening_keys(entry.day))
+            opened = self._opened(entry, self._ring.keys.decryption_keys(entry.day))
             if opened is None:
                 raise SecretsUnreadableError(
                     "a day secret that this node could open before cannot be opened now: "
                     "a private key is missing from its keys folder; restore it"
                 )
             self._by_id[entry.key_id] = opened.secret
-        for broker, investor, last, day, *marks in each(connection, "SELECT * FROM chain"):
-            self._chains[broker, investor] = Chain(last, date.fromisoformat(day), *map(bool, marks))
-        self._destroyed = dict(each(connection, "SELECT key_id, day FROM destroyed_key"))
+        for broker, investor, last, day, *marks in fetch_all(connection, "SELECT * FROM chain"):
+            self._chains[broker, investor] = SecretChain(last, date.fromisoformat(day), *map(bool, marks))
+        self._destroyed = dict(fetch_all(connection, "SELECT key_id, day FROM destroyed_key"))
 
-    def to_open(self, entry: SealedEntry) -> DaySecret | None:
+    def for_entry(self, entry: SealedEntry) -> DaySecret | None:
         """Return the secret that decrypts an entry; None if this node lacks it."""
         return self._by_id.get(entry.key_id)
 
@@ -137,39 +137,39 @@ class DaySecrets:
         """Return the secret with this key id; None if this node lacks it."""
         return self._by_id.get(key_id)
 
-    def to_seal(self, broker: str, investor: str, day: date) -> DaySecret | None:
+    def current_secret(self, broker: str, investor: str, day: date) -> DaySecret | None:
         """Return the secret to encrypt with on a business day; None if one must be published first."""
         if broker == investor:
-            return self.own.to_seal(broker, day)
+            return self.own.current_secret(broker, day)
         chain = self._chains.get((broker, investor))
         # A later day's secret is also valid: clocks differ around midnight, and a chain does not go back.
         usable = chain is not None and not chain.retired and chain.day >= day
         return self._by_id.get(chain.last) if chain is not None and usable else None
 
-    def made(self, broker: str, investor: str, day: date) -> KeyEntry | None:
+    def create_entry(self, broker: str, investor: str, day: date) -> KeyEntry | None:
         """Create a relationship's next secret as a key entry. It is used only once it is on the ledger.
 
         None if this node does not know the chain, because it got its delegation later and must wait for a
         grant or for another node's secret.
         """
         if broker == investor:
-            return self.own.made(broker, day)
+            return self.own.create_entry(broker, day)
         chain = self._chains.get((broker, investor))
         if chain is None and not self._was_founded(broker, investor):
             return None
         previous, latest = (chain.last, chain.day) if chain is not None else (FIRST, day)
         named = (self._register.id, broker, investor, max(day, latest), previous)
         secret = new_secret(*named, acts=self._register.acts)
-        readers = self._register.readers(broker, investor, secret.day)
-        return seal_secret(secret, readers) if readers else None  # all delegations may have run out
+        readers = self._register.reader_keys(broker, investor, secret.day)
+        return encrypt_secret(secret, readers) if readers else None  # all delegations may have run out
 
-    def next_of(self, lei: str, day: date) -> list[KeyEntry]:
+    def create_missing_entries(self, lei: str, day: date) -> list[KeyEntry]:
         """Create key entries for an institution's relationships that have no secret for a business day."""
         sides = [one for one in self._register.now.rules if lei in one]
-        made = (self.made(*one, day) for one in sides if self.to_seal(*one, day) is None)
+        made = (self.create_entry(*one, day) for one in sides if self.current_secret(*one, day) is None)
         return [entry for entry in made if entry is not None]
 
-    def speaks_for(self, lei: str) -> bool:
+    def acts_for(self, lei: str) -> bool:
         """Return whether this node's SP currently acts for an institution."""
         return lei in self._register.served_by(self._sp)
 
@@ -178,7 +178,7 @@ class DaySecrets:
         chain = self._chains.get((broker, investor))
         return chain is not None and chain.complete
 
-    def complete(self) -> frozenset[Relationship]:
+    def complete(self) -> frozenset[PartyPair]:
         """Return the relationships for which this node was given every day secret."""
         return frozenset(relationship for relationship, chain in self._chains.items() if chain.complete)
 
@@ -187,7 +187,7 @@ class DaySecrets:
         held = (broker, investor)
         return frozenset(key_id for key_id, one in self._by_id.items() if _relationship(one) == held)
 
-    def of_institution(self, lei: str) -> list[DaySecret]:
+    def for_institution(self, lei: str) -> list[DaySecret]:
         """Return the day secrets of all of an institution's relationships held here, ordered by day."""
         found = [one for one in self._by_id.values() if lei in _relationship(one)]
         return sorted(found, key=lambda one: (one.day, one.key_id))
@@ -220,18 +220,18 @@ class DaySecrets:
         keys = {lei: [own.encryption.private] for lei, own in self._ring.keys.institutions.items()}
         return self._opened(entry, keys) is not None
 
-    def _opened(self, entry: KeyEntry | GrantEntry, keys: Readers) -> OpenedSecret | None:
+    def _opened(self, entry: KeyEntry | GrantEntry, keys: ReaderKeys) -> DecryptedSecret | None:
         if isinstance(entry, GrantEntry):
-            return open_grant(entry, self._register.id, keys)
-        return open_secret(entry, self._register.id, keys)
+            return decrypt_grant(entry, self._register.id, keys)
+        return decrypt_secret(entry, self._register.id, keys)
 
     def _check_author(self, secret: DaySecret, sp: str) -> None:
         """Reject a secret from an SP that acts for neither party, as that SP would know it."""
         relationship = _relationship(secret)
         if not self._register.is_relationship(*relationship):
-            raise SealBrokenError("a day secret names a relationship that this network does not have")
+            raise BadCiphertextError("a day secret names a relationship that this network does not have")
         if not self._register.served_by(sp) & set(relationship):
-            raise SealBrokenError(f"{sp} made a day secret for two institutions, but it acts for neither")
+            raise BadCiphertextError(f"{sp} made a day secret for two institutions, but it acts for neither")
 
     def _follows(self, secret: DaySecret) -> bool:
         """Whether a secret is the next in its chain."""
@@ -246,17 +246,17 @@ class DaySecrets:
         is_first = secret.previous == FIRST or secret.previous in self._destroyed
         return is_first or not self._was_founded(secret.broker, secret.investor)
 
-    def _has_missed(self, secret: DaySecret, chain: Chain) -> bool:
+    def _has_missed(self, secret: DaySecret, chain: SecretChain) -> bool:
         """Return whether this node lost access for a while after the chain's last secret."""
         last = self._by_id.get(chain.last)
-        return last is not None and not self._register.has_acted(
+        return last is not None and not self._register.served_throughout(
             self._sp, _relationship(secret), last.acts, secret.acts
         )
 
     def _was_founded(self, broker: str, investor: str) -> bool:
         """Whether this node's keys have been able to read all of a relationship since its beginning."""
         held = frozenset(own.encryption.public_text for own in self._ring.keys.institutions.values())
-        return self._register.beginnings.knows_all(self._sp, broker, investor, held)
+        return self._register.beginnings.served_from_start(self._sp, broker, investor, held)
 
     def _note_destroyed(self, connection: sqlite3.Connection, entry: KeyEntry, position: int) -> None:
         """Record a possible secret of a day destroyed here, because its successor will name it."""
@@ -289,7 +289,7 @@ class DaySecrets:
         for one in held:
             if one.previous in self._destroyed:
                 query = "SELECT position FROM day_key WHERE key_id = ?"
-                ((position,),) = each(connection, query, one.key_id)
+                ((position,),) = fetch_all(connection, query, one.key_id)
                 found.append((self._destroyed[one.previous], position))
         return found
 
@@ -317,7 +317,7 @@ class DaySecrets:
             and any(self._is_shredded(lei, date.fromisoformat(day)) for lei in sides)
         ]
 
-    def _complete(self, connection: sqlite3.Connection, relationship: Relationship) -> None:
+    def _complete(self, connection: sqlite3.Connection, relationship: PartyPair) -> None:
         """Update a chain after a grant, which may have added its end or filled its last gap."""
         chain = self._chains.get(relationship)
         if chain is None or chain.granted:
@@ -338,29 +338,31 @@ class DaySecrets:
 
     def _destroyed_day(self, connection: sqlite3.Connection, secret: DaySecret) -> str | None:
         """The day of the secret before this one, if a side has had it destroyed: nobody grants that."""
-        rows = each(connection, "SELECT day FROM known_key WHERE key_id = ?", secret.previous)
+        rows = fetch_all(connection, "SELECT day FROM known_key WHERE key_id = ?", secret.previous)
         day = rows[0][0] if rows else ""
         sides = _relationship(secret)
         return day if day and any(self._is_shredded(lei, date.fromisoformat(day)) for lei in sides) else None
 
-    def _granted_chain(self, relationship: Relationship) -> Chain:
+    def _granted_chain(self, relationship: PartyPair) -> SecretChain:
         """Grants come in any order: the last secret is the one that no other follows."""
         held = [one for one in self._by_id.values() if _relationship(one) == relationship]
         followed = {one.previous for one in held}
         last = max((one for one in held if one.key_id not in followed), key=lambda one: (one.day, one.key_id))
-        return Chain(last.key_id, last.day, retired=True, granted=True)
+        return SecretChain(last.key_id, last.day, retired=True, granted=True)
 
-    def _keep_chain(self, connection: sqlite3.Connection, relationship: Relationship, chain: Chain) -> None:
+    def _keep_chain(
+        self, connection: sqlite3.Connection, relationship: PartyPair, chain: SecretChain
+    ) -> None:
         self._chains[relationship] = chain
         store_chain(connection, relationship, chain)
 
 
-def relationship_of(secret: DaySecret | None) -> Relationship | None:
+def secret_parties(secret: DaySecret | None) -> PartyPair | None:
     """Return the LEIs of a day secret's broker and investor; None for None."""
     return _relationship(secret) if secret is not None else None
 
 
-def _relationship(secret: DaySecret) -> Relationship:
+def _relationship(secret: DaySecret) -> PartyPair:
     return secret.broker, secret.investor
 
 
@@ -372,7 +374,7 @@ def store_day_key(connection: sqlite3.Connection, entry: KeyEntry | GrantEntry, 
     )
 
 
-def store_chain(connection: sqlite3.Connection, relationship: Relationship, chain: Chain) -> None:
+def store_chain(connection: sqlite3.Connection, relationship: PartyPair, chain: SecretChain) -> None:
     """Store which day secret of a relationship is in force."""
     values = (*relationship, chain.last, chain.day.isoformat(), chain.retired, chain.complete, chain.granted)
     connection.execute("INSERT OR REPLACE INTO chain VALUES (?, ?, ?, ?, ?, ?, ?)", values)

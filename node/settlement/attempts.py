@@ -3,7 +3,7 @@
 import sqlite3
 from collections.abc import Callable
 
-from node.outbound.deliveries import Deliveries
+from node.outbound.deliveries import DeliveryRouter
 from node.store import outcome_table
 from node.store.set_aside import WorkItem, WorkKind, find_state, remove
 
@@ -12,7 +12,7 @@ _SENDER = "sender"  # an item's detail: this node was the one to send it
 
 def attempt_instruction(
     connection: sqlite3.Connection,
-    deliveries: Deliveries,
+    deliveries: DeliveryRouter,
     which: tuple[str, str, str],
     instruct: Callable[[], object],
 ) -> bool:
@@ -24,7 +24,7 @@ def attempt_instruction(
     lei, named = which[0], _named(*which)
     if (found := find_state(connection, named)) is not None:
         state, detail = found
-        if state == "dismissed" or (detail == _SENDER and not deliveries.speaks_here(connection, lei)):
+        if state == "dismissed" or (detail == _SENDER and not deliveries.is_active_provider(connection, lei)):
             return False
         remove(connection, named)
     return deliveries.attempt_whole(connection, lambda: _describe(connection, deliveries, *which), instruct)
@@ -32,7 +32,7 @@ def attempt_instruction(
 
 def attempt_message(
     connection: sqlite3.Connection,
-    deliveries: Deliveries,
+    deliveries: DeliveryRouter,
     which: tuple[str, str, str],
     queue: Callable[[], object],
 ) -> bool:
@@ -40,23 +40,23 @@ def attempt_message(
 
     which: LEI, trade and reference. This node holds it, so remains its sender if another provider takes over.
     """
-    forget_attempt(connection, which)
+    clear_failed_attempt(connection, which)
     return deliveries.attempt_whole(connection, lambda: _describe(connection, deliveries, *which), queue)
 
 
-def forget_attempt(connection: sqlite3.Connection, which: tuple[str, str, str]) -> None:
+def clear_failed_attempt(connection: sqlite3.Connection, which: tuple[str, str, str]) -> None:
     """Remove the set-aside work item and the alarm of an instruction that failed earlier."""
     if find_state(connection, named := _named(*which)) is not None:
         remove(connection, named)
 
 
 def _describe(
-    connection: sqlite3.Connection, deliveries: Deliveries, lei: str, trade: str, fund: str
+    connection: sqlite3.Connection, deliveries: DeliveryRouter, lei: str, trade: str, fund: str
 ) -> WorkItem:
     """Describe the instructions of one side for a trade, or for one fund of it, by its `account_key`."""
     position = outcome_table.last_position(connection, trade)
     subject = f"writing {'an instruction' if fund else 'the instructions'} of {lei} for trade {trade}"
-    detail = _SENDER if deliveries.speaks_here(connection, lei) else ""
+    detail = _SENDER if deliveries.is_active_provider(connection, lei) else ""
     return _named(lei, trade, fund)._replace(subject=subject, position=position, detail=detail)
 
 

@@ -13,9 +13,9 @@ from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing, taking_back
 from canonical.settlement.quantity_type import KindDoubt, KindEvidence, decide_quantity_type
 from node.clients.client import Client
-from node.outbound.deliveries import Deliveries
-from node.settlement.attempts import attempt_message, forget_attempt
-from node.settlement.holds import Hold, HoldReason, clear_hold, record_hold, withdraw
+from node.outbound.deliveries import DeliveryRouter
+from node.settlement.attempts import attempt_message, clear_failed_attempt
+from node.settlement.holds import HoldReason, InstructionHold, clear_hold, record_hold, withdraw_unsent
 from node.settlement.records import InstructionRecord
 from node.store import instruction_table
 
@@ -34,16 +34,16 @@ _WRITABLE: Final = {
 """For each settlement detail, a value that every format can write."""
 
 
-class Dispatcher:
-    """Sends or holds the instructions that `Instructing` has recorded. Writer thread only."""
+class InstructionDispatcher:
+    """Sends or holds the instructions that `SettlementInstructor` has recorded. Writer thread only."""
 
-    def __init__(self, deliveries: Deliveries, find_evidence: FindEvidence) -> None:
+    def __init__(self, deliveries: DeliveryRouter, find_evidence: FindEvidence) -> None:
         self._deliveries = deliveries
         self._find_evidence = find_evidence
 
     def send(self, connection: sqlite3.Connection, told: Result, message: SettlementInstruction) -> bool:
         """Queue a message for its custodians, or hold it; return whether it is queued."""
-        lei, holds = message.owner.lei or "", list[Hold | None]()
+        lei, holds = message.owner.lei or "", list[InstructionHold | None]()
         which = (lei, told.trade, message.reference)
         is_done = attempt_message(
             connection, self._deliveries, which, lambda: holds.append(self._queue(connection, told, message))
@@ -70,7 +70,7 @@ class Dispatcher:
             message = record.instruction if reference == own else taking_back(record.instruction)
             if not self.send(connection, told, message):
                 return
-        forget_attempt(connection, (record.institution, record.trade, reference))
+        clear_failed_attempt(connection, (record.institution, record.trade, reference))
         clear_hold(connection, reference)
 
     def withdraw(self, connection: sqlite3.Connection, record: InstructionRecord) -> None:
@@ -78,27 +78,27 @@ class Dispatcher:
         reference = record.instruction.reference
         if record.hold is not None and record.hold.reason is HoldReason.DISMISSED:
             return
-        forget_attempt(connection, (record.institution, record.trade, reference))
+        clear_failed_attempt(connection, (record.institution, record.trade, reference))
         if self._deliveries.is_restoring():  # the ledger has it, if it was held then
             clear_hold(connection, reference)
         else:
-            withdraw(connection, record.institution, reference)
+            withdraw_unsent(connection, record.institution, reference)
 
     def _queue(
         self, connection: sqlite3.Connection, told: Result, message: SettlementInstruction
-    ) -> Hold | None:
+    ) -> InstructionHold | None:
         """Queue a message, or return why it is held. Raises what writing it raises."""
-        custodians = self._deliveries.holders(connection, message)
+        custodians = self._deliveries.find_recipients(connection, message)
         if not custodians:
-            return Hold(HoldReason.NO_CUSTODIAN)
+            return InstructionHold(HoldReason.NO_CUSTODIAN)
         if message.function is Function.CANCEL:
-            message = as_it_was_sent(message)
+            message = restore_quantity_type(message)
         else:
             lists = (one.settings.securities.quantity_type(message.terms.instrument) for one in custodians)
             evidence = self._find_evidence(connection, told, message.owner.lei or "")
             kind = decide_quantity_type(message, evidence, {one for one in lists if one is not None})
             if isinstance(kind, KindDoubt):
-                return Hold(HoldReason.KIND_IN_DOUBT, (kind.value,))
+                return InstructionHold(HoldReason.KIND_IN_DOUBT, (kind.value,))
             message = replace(message, quantity_type=kind)
             if kind is QuantityType.FACE_AMOUNT or message.has_interest:  # plain shares need no record
                 instruction_table.set_content(
@@ -108,17 +108,17 @@ class Dispatcher:
             self._deliveries.queue_instruction(connection, client, told, message)
         return None
 
-    def _diagnose(self, connection: sqlite3.Connection, message: SettlementInstruction) -> Hold:
+    def _diagnose(self, connection: sqlite3.Connection, message: SettlementInstruction) -> InstructionHold:
         """Find the details that keep a message from being written: it can be with all others as they are."""
-        custodians = self._deliveries.holders(connection, message)
+        custodians = self._deliveries.find_recipients(connection, message)
         message = replace(message, quantity_type=message.quantity_type or QuantityType.UNITS)
         if not _can_write(custodians, _with_only(message, "")):
-            return Hold(HoldReason.UNWRITABLE)
+            return InstructionHold(HoldReason.UNWRITABLE)
         wrong = (name for name in _details(message) if not _can_write(custodians, _with_only(message, name)))
-        return Hold(HoldReason.UNWRITABLE, tuple(wrong))
+        return InstructionHold(HoldReason.UNWRITABLE, tuple(wrong))
 
 
-def as_it_was_sent(message: SettlementInstruction) -> SettlementInstruction:
+def restore_quantity_type(message: SettlementInstruction) -> SettlementInstruction:
     """Add the quantity type with which an older release sent an instruction without recording it.
 
     Those releases sent a face amount exactly when there was accrued interest.

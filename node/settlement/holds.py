@@ -1,8 +1,8 @@
 """Instructions and cancellations that this node holds back from custodians, each with its reason.
 
 A hold is local: the institution's other providers assume that the message was sent. So only the holder
-releases it, and tells them on the ledger if it withdraws it instead (`withdraw`). Holds are rows of
-`setting`, which match workers cannot write, so a reload cannot race with a worker.
+releases it, and tells them on the ledger if it withdraws it instead (`withdraw_unsent`). Holds are rows of
+`read_setting`, which match workers cannot write, so a reload cannot race with a worker.
 """
 
 import sqlite3
@@ -17,12 +17,12 @@ from canonical.settlement.identifiers import cancellation_reference
 from canonical.settlement.quantity_type import KindDoubt
 from node.network.network_file import Network
 from node.publishing.outbox import queue_custodian
-from node.settlement.notes import Answered
-from node.settlement.span import span_of
-from node.store.alarms import tell_alarms
+from node.settlement.instructing_range import load_instructing_range
+from node.settlement.notes import CustodianResponseNote
+from node.store.alarms import sync_alarms
 from node.store.instruction_table import touch_instructions
 from node.store.set_aside import WorkItem, WorkKind
-from node.store.store import drop_setting, each, keep_setting, setting
+from node.store.store import drop_setting, fetch_all, read_setting, save_setting
 
 _FILE_ALARM: Final = "custodian missing/"
 _KIND_ALARM: Final = "kind of security/"
@@ -39,7 +39,7 @@ class HoldReason(Term):
     DISMISSED = "dismissed"  # the operator has given it up: people instruct by hand
 
 
-class Hold(NamedTuple):
+class InstructionHold(NamedTuple):
     """The reason why an instruction is held. details: the doubt, or the fields that cannot be encoded."""
 
     reason: HoldReason
@@ -70,19 +70,19 @@ _ACCOUNT = """
 _SPEAKING = "SELECT institution FROM spoke JOIN instructing USING (institution) WHERE sp = ?"
 
 
-def parse_hold(text: str) -> Hold:
+def parse_hold(text: str) -> InstructionHold:
     """Parse a stored hold."""
     reason, *details = text.split()
-    return Hold(HoldReason(reason), tuple(details))
+    return InstructionHold(HoldReason(reason), tuple(details))
 
 
-def record_hold(connection: sqlite3.Connection, lei: str, reference: str, hold: Hold) -> None:
+def record_hold(connection: sqlite3.Connection, lei: str, reference: str, hold: InstructionHold) -> None:
     """Record a hold on a custodian message, which awaits release unless dismissed or overdue."""
     if hold.reason is HoldReason.DISMISSED or hold.doubt is KindDoubt.OVERDUE:
         drop_setting(connection, f"{_WAITS}{reference}")
     else:
-        keep_setting(connection, f"{_WAITS}{reference}", lei)
-    keep_setting(connection, f"{_REASON}{reference}", " ".join((hold.reason.value, *hold.details)))
+        save_setting(connection, f"{_WAITS}{reference}", lei)
+    save_setting(connection, f"{_REASON}{reference}", " ".join((hold.reason.value, *hold.details)))
     touch_instructions(connection, (reference,))
 
 
@@ -93,48 +93,52 @@ def clear_hold(connection: sqlite3.Connection, reference: str) -> None:
     touch_instructions(connection, (reference,))
 
 
-def withdraw(connection: sqlite3.Connection, lei: str, reference: str) -> None:
+def withdraw_unsent(connection: sqlite3.Connection, lei: str, reference: str) -> None:
     """Record for all of an institution's providers that a never-sent instruction is cancelled."""
     cancellation = cancellation_reference(reference)
     status = CustodianStatus(stage=Stage.CANCELLED, reasons=(Reason(text="it was never sent"),))
     answer = CustodianAnswer(reference=f"W{cancellation[1:]}", about=cancellation, statuses=(status,))
-    queue_custodian(connection, lei, canonical_bytes(Answered(answer=answer)))
+    queue_custodian(connection, lei, canonical_bytes(CustodianResponseNote(answer=answer)))
     for name in (reference, cancellation):
         clear_hold(connection, name)
 
 
-def stop_waiting(connection: sqlite3.Connection, item: WorkItem) -> None:
+def dismiss_hold(connection: sqlite3.Connection, item: WorkItem) -> None:
     """Mark a held instruction as dismissed by an operator, so that it is never released."""
     reference = item.key.rpartition("/")[2]
-    if item.kind is WorkKind.INSTRUCTION and is_waiting(connection, reference):
-        record_hold(connection, item.institution, reference, Hold(HoldReason.DISMISSED))
+    if item.kind is WorkKind.INSTRUCTION and awaits_release(connection, reference):
+        record_hold(connection, item.institution, reference, InstructionHold(HoldReason.DISMISSED))
 
 
-def is_waiting(connection: sqlite3.Connection, reference: str) -> bool:
+def awaits_release(connection: sqlite3.Connection, reference: str) -> bool:
     """Return whether the custodian message with this reference is held and awaits release."""
-    return setting(connection, f"{_WAITS}{reference}") is not None
+    return read_setting(connection, f"{_WAITS}{reference}") is not None
 
 
-def list_waiting(connection: sqlite3.Connection) -> list[tuple[str, str, Hold]]:
+def list_held_messages(connection: sqlite3.Connection) -> list[tuple[str, str, InstructionHold]]:
     """List reference, institution and hold of the custodian messages that await release, in order."""
-    rows = each(connection, _WAITING, len(_WAITS) + 1, f"{_WAITS}*")
+    rows = fetch_all(connection, _WAITING, len(_WAITS) + 1, f"{_WAITS}*")
     return [(reference, lei, parse_hold(text)) for reference, lei, text in rows]
 
 
-def tell_holds(connection: sqlite3.Connection, sp: str, network: Network, known: Collection[str]) -> None:
+def raise_hold_alarms(
+    connection: sqlite3.Connection, sp: str, network: Network, known: Collection[str]
+) -> None:
     """Raise alarms for the holds that an operator can end. known: the institutions with a custodian here."""
-    waiting = list_waiting(connection)
+    waiting = list_held_messages(connection)
     unfiled = dict[str, set[str]]()
     for reference, lei, hold in waiting:
         if hold.reason is HoldReason.NO_CUSTODIAN:
-            unfiled.setdefault(lei, set()).update(code for (code,) in each(connection, _ACCOUNT, reference))
+            unfiled.setdefault(lei, set()).update(
+                code for (code,) in fetch_all(connection, _ACCOUNT, reference)
+            )
     _tell_missing_custodians(connection, sp, network, known, unfiled)
     unlisted = {lei for _, lei, hold in waiting if hold.doubt not in (None, KindDoubt.PRICE)}
     found = {
         f"{_KIND_ALARM}{lei}": CodedText("alarm_security_kind", name=network.by_lei[lei].name)
         for lei in sorted(unlisted & network.by_lei.keys())
     }
-    tell_alarms(connection, _KIND_ALARM, found)
+    sync_alarms(connection, _KIND_ALARM, found)
 
 
 def _tell_missing_custodians(
@@ -147,8 +151,10 @@ def _tell_missing_custodians(
     """Raise an alarm for each institution that lacks a custodian here. unfiled: its funds that wait."""
     speaking = {
         lei
-        for (lei,) in each(connection, _SPEAKING, sp)
-        if lei in network.served_by(sp) and (span := span_of(connection, lei)) and span.until is None
+        for (lei,) in fetch_all(connection, _SPEAKING, sp)
+        if lei in network.served_by(sp)
+        and (span := load_instructing_range(connection, lei))
+        and span.until is None
     }
     found = {
         f"{_FILE_ALARM}{lei}": CodedText("alarm_custodian_missing", name=network.by_lei[lei].name)
@@ -160,4 +166,4 @@ def _tell_missing_custodians(
             name=network.by_lei[lei].name,
             funds=", ".join(sorted(unfiled[lei])),
         )
-    tell_alarms(connection, _FILE_ALARM, found)
+    sync_alarms(connection, _FILE_ALARM, found)

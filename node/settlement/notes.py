@@ -11,14 +11,14 @@ from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing
 
 
-class Answered(Canonical):
+class CustodianResponseNote(Canonical):
     """Ledger note with a custodian's response, received by message or entered by a user."""
 
     said: Literal["answered"] = "answered"
     answer: CustodianAnswer
 
 
-class EarlierAnswer(Canonical):
+class RecordedResponse(Canonical):
     """A custodian's response with its ledger position, and the business day it is destroyed with."""
 
     position: int
@@ -26,7 +26,7 @@ class EarlierAnswer(Canonical):
     answer: CustodianAnswer
 
 
-class Told(Canonical):
+class HandoverInstruction(Canonical):
     """A past instruction and its responses, handed over to an institution's new provider."""
 
     said: Literal["told"] = "told"
@@ -37,10 +37,10 @@ class Told(Canonical):
     latest: int
     standing: Standing
     instruction: SettlementInstruction
-    answers: tuple[EarlierAnswer, ...]
+    answers: tuple[RecordedResponse, ...]
 
 
-class Begun(Canonical):
+class InstructingNotice(Canonical):
     """Ledger document: the institution instructs custodians for trades agreed from position `since`.
 
     A negative `since` ends instructing at that position. Older releases read and ignore that.
@@ -49,5 +49,7 @@ class Begun(Canonical):
     since: int
 
 
-BEGUN = TypeAdapter(Begun)
-NOTE: TypeAdapter[Answered | Told] = TypeAdapter(Annotated[Answered | Told, Field(discriminator="said")])
+BEGUN = TypeAdapter(InstructingNotice)
+NOTE: TypeAdapter[CustodianResponseNote | HandoverInstruction] = TypeAdapter(
+    Annotated[CustodianResponseNote | HandoverInstruction, Field(discriminator="said")]
+)

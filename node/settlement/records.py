@@ -10,9 +10,9 @@ from canonical.settlement.identifiers import cancellation_reference
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.lifecycle import Progress, State, progress_of
 from canonical.settlement.next_step import Instructed, Standing, standing_at
-from node.settlement.holds import HOLD, Hold, parse_hold
-from node.settlement.notes import EarlierAnswer
-from node.store.store import each
+from node.settlement.holds import HOLD, InstructionHold, parse_hold
+from node.settlement.notes import RecordedResponse
+from node.store.store import fetch_all
 
 _COLUMNS: Final = f"account, institution, trade, instruction, standing, latest > position, {HOLD}, number"
 _OF_TRADE: Final = f"""
@@ -49,7 +49,7 @@ class InstructionRecord:
     is_taken_back: bool
     progress: Progress
     standing: Standing
-    hold: Hold | None
+    hold: InstructionHold | None
 
     @property
     def instructed(self) -> Instructed:
@@ -64,28 +64,30 @@ class InstructionRecord:
         return is_unmarked and self.progress.state is State.REJECTED
 
 
-def load_funds(connection: sqlite3.Connection, lei: str, trade: str) -> dict[str, list[InstructionRecord]]:
+def load_instructions(
+    connection: sqlite3.Connection, lei: str, trade: str
+) -> dict[str, list[InstructionRecord]]:
     """Load one side's instructions for a trade by `account_key`, the latest last."""
     found = dict[str, list[InstructionRecord]]()
-    for row in each(connection, _OF_TRADE, lei, trade):
+    for row in fetch_all(connection, _OF_TRADE, lei, trade):
         found.setdefault(row[0], []).append(_record(connection, row))
     return found
 
 
 def find_instruction(connection: sqlite3.Connection, reference: str) -> InstructionRecord | None:
     """Load an instruction by its reference, or by that of its cancellation."""
-    return next((_record(connection, row) for row in each(connection, _NAMED, reference)), None)
+    return next((_record(connection, row) for row in fetch_all(connection, _NAMED, reference)), None)
 
 
-def known_answers(connection: sqlite3.Connection, lei: str, reference: str) -> list[EarlierAnswer]:
+def load_responses(connection: sqlite3.Connection, lei: str, reference: str) -> list[RecordedResponse]:
     """Load the custodian's responses to an instruction and to its cancellation, in ledger order."""
     return [
-        EarlierAnswer(
+        RecordedResponse(
             position=position,
             day=datetime.date.fromisoformat(day),
             answer=CustodianAnswer.model_validate_json(text),
         )
-        for position, day, text in each(
+        for position, day, text in fetch_all(
             connection, _ANSWERS, lei, reference, cancellation_reference(reference)
         )
     ]
@@ -95,7 +97,7 @@ def _record(connection: sqlite3.Connection, row: tuple[Any, ...]) -> Instruction
     _, lei, trade, text, stored, was_taken_back, held, _ = row
     instruction, standing = SettlementInstruction.model_validate_json(text), Standing(stored)
     is_taken_back = bool(was_taken_back) or standing is Standing.CANCELLING
-    answers = tuple(one.answer for one in known_answers(connection, lei, instruction.reference))
+    answers = tuple(one.answer for one in load_responses(connection, lei, instruction.reference))
     hold = parse_hold(held) if held is not None and not answers else None
     if answers:
         progress = progress_of(instruction, answers, is_taken_back=is_taken_back)

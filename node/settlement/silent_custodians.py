@@ -5,13 +5,13 @@ from typing import Final
 
 from adapters.messages import CodedText
 from node.store import instruction_table
-from node.store.alarms import tell_alarms
+from node.store.alarms import sync_alarms
 
 SILENT_MINUTES_MAX: Final = 60
 _ALARM = "custodian silent"
 
 
-def tell_silent_custodians(connection: sqlite3.Connection, now: int) -> None:
+def raise_silence_alarms(connection: sqlite3.Connection, now: int) -> None:
     """Raise an alarm for each custodian that has left a cancellation unresolved for too long.
 
     now: in microseconds since 1970, UTC.
@@ -24,4 +24,4 @@ def tell_silent_custodians(connection: sqlite3.Connection, now: int) -> None:
             connection, now - SILENT_MINUTES_MAX * 60_000_000
         )
     }
-    tell_alarms(connection, f"{_ALARM}/", found)
+    sync_alarms(connection, f"{_ALARM}/", found)

@@ -1,8 +1,8 @@
 """Everything that a node needs before it starts: settings, secrets, a network file and a data folder.
 
-settings                        node.toml and one file for each client
-key_protection                  the passphrase or token that protects the private keys
-cards, founding                 founding a network: a card from each provider, and one file that all sign
-node_folder, trial              writing a node's folder; a one-member trial network
-data_folder                     the node's data folder: locked, and tied to one network
+settings             node.toml and one file for each client
+key_protection       the passphrase or token that protects the private keys
+cards, genesis       founding a network: a card from each provider, and one file that all sign
+node_folder, trial   writing a node's folder; a one-member trial network
+data_folder          the node's data folder: locked, and tied to one network
 """

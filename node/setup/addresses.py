@@ -2,15 +2,17 @@
 
 from typing import Annotated
 
-from adapters.settings_text import like
+from adapters.settings_text import pattern_validator
 
 MailAddress = Annotated[
     str,
-    like(r"[!-;=?A-~]{1,64}@[!-;=?A-~]{1,189}", "write an address alone, such as operations@sp1.example"),
+    pattern_validator(
+        r"[!-;=?A-~]{1,64}@[!-;=?A-~]{1,189}", "write an address alone, such as operations@sp1.example"
+    ),
 ]
 WebAddress = Annotated[
     str,
-    like(
+    pattern_validator(
         r"https?://[^/?#@\s]+(/\S{0,2000})?",
         "write a whole address without user and password, such as https://chat.example/hooks/operations",
     ),

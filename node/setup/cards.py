@@ -13,13 +13,13 @@ from pydantic import Field, ValidationError
 from adapters.errors import YakujoError
 from canonical.base import Canonical
 from canonical.identifiers import Bic, Lei
-from node.base.toml_files import is_another, tables_in
+from node.base.toml_files import is_wrong_file_type, read_toml
 from node.keys.files import create_keys
-from node.keys.identity import Identity
-from node.keys.node_keys import NodeKeys, signing_text
+from node.keys.identity import InstitutionIdentity
+from node.keys.node_keys import NodeKeys, format_signing_key
 from node.ledger.block import SP_NAME
 from node.network.founding_signatures import sign_delegation
-from node.network.loading import first_fault
+from node.network.loader import format_first_error
 from node.network.network_file import Delegation, Member
 from node.setup.node_folder import write_toml
 
@@ -30,7 +30,7 @@ class SetupError(YakujoError):
     """A node cannot be set up as asked; the message says what to change."""
 
 
-class Card(Canonical):
+class MemberCard(Canonical):
     """An SP's public keys for the other members: its own, and those of its delegations by institution.
 
     identity_keys: of the institutions that have signed their delegations.
@@ -40,36 +40,36 @@ class Card(Canonical):
     delegations: Mapping[Lei, Delegation]
     identity_keys: Mapping[Lei, str] = Field(default_factory=dict)
 
-    def asked_of(self, lei: str) -> Delegation:
+    def requested_delegation(self, lei: str) -> Delegation:
         """Return the delegation that the SP requests from an institution. Raises SetupError."""
         asked = self.delegations.get(lei)
         if asked is None:
             raise SetupError(f"the card of {self.member.sp} does not ask {lei} for a delegation")
         return asked
 
-    def fingerprint_of(self, lei: str) -> str:
+    def delegation_fingerprint(self, lei: str) -> str:
         """Return 32 hex digits that identify a delegation's keys, for comparison before signing."""
-        asked = self.asked_of(lei)
+        asked = self.requested_delegation(lei)
         keys = f"yakujo delegation 1\n{asked.sp}\n{asked.encryption_key}\n{asked.signing_key}\n"
         return hashlib.sha256(keys.encode()).hexdigest()[:32]
 
 
 def make_member(
     folder: Path, sp: str, institutions: Sequence[str], passphrase: bytes | None, bic: str | None = None
-) -> Card:
+) -> MemberCard:
     """Generate an SP's private keys in `folder`/keys, and write and return its public card.
 
     Raises SetupError for an invalid name, and KeyFileExistsError if keys exist.
     """
-    check_names(sp_name(sp), institutions, bic)
+    check_names(validate_sp_name(sp), institutions, bic)
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     keys = create_keys(folder / "keys", institutions, passphrase)
-    card = card_of(sp, keys, bic)
+    card = build_card(sp, keys, bic)
     write_toml(folder / CARD_FILE, card)
     return card
 
 
-def sp_name(text: str) -> str:
+def validate_sp_name(text: str) -> str:
     """Return `text` if it is a valid SP name, else raise SetupError."""
     if SP_NAME.fullmatch(text) is None:
         raise SetupError(f"{text!r} cannot be an SP's name: use a-z, 0-9 and -, at most 32 characters")
@@ -86,42 +86,44 @@ def check_names(sp: str, institutions: Sequence[str], bic: str | None = None) ->
     try:
         _Names(institutions=tuple(institutions), bic=bic)
     except ValidationError as error:
-        raise SetupError(f"the card of {sp}: {first_fault(error, _Names)}") from error
+        raise SetupError(f"the card of {sp}: {format_first_error(error, _Names)}") from error
 
 
-def card_of(sp: str, keys: NodeKeys, bic: str | None) -> Card:
+def build_card(sp: str, keys: NodeKeys, bic: str | None) -> MemberCard:
     """Build an SP's member card from the public parts of `keys`."""
-    return Card(
-        member=Member(sp=sp, signing_key=signing_text(keys.signing.public_key()), bic=bic),
+    return MemberCard(
+        member=Member(sp=sp, signing_key=format_signing_key(keys.signing.public_key()), bic=bic),
         delegations={
             lei: Delegation(
                 sp=sp,
                 encryption_key=own.encryption.public_text,
-                signing_key=signing_text(own.signing.public_key()),
+                signing_key=format_signing_key(own.signing.public_key()),
             )
             for lei, own in keys.institutions.items()
         },
     )
 
 
-def load_card(path: Path) -> Card:
+def load_card(path: Path) -> MemberCard:
     """Load a member card from `path`. Raises SetupError."""
-    tables = tables_in(path, SetupError)
+    tables = read_toml(path, SetupError)
     try:
-        return Card.model_validate(tables)
+        return MemberCard.model_validate(tables)
     except ValidationError as error:
-        fault = first_fault(error, Card)
-        if is_another(tables, Card):
+        fault = format_first_error(error, MemberCard)
+        if is_wrong_file_type(tables, MemberCard):
             fault = "name the file member.toml that `yakujo init --member` wrote"
         raise SetupError(f"{path} is not a member's card: {fault}") from error
 
 
-def sign_card(card: Card, network_name: str, identity: Identity, until: datetime.date | None = None) -> Card:
+def sign_card(
+    card: MemberCard, network_name: str, identity: InstitutionIdentity, until: datetime.date | None = None
+) -> MemberCard:
     """Return the card with an institution's delegation signed. Raises SetupError if none is requested.
 
     until: the last business day on which the delegation is valid.
     """
-    asked = card.asked_of(identity.lei).model_copy(update={"until": until})
+    asked = card.requested_delegation(identity.lei).model_copy(update={"until": until})
     signature = sign_delegation(network_name, identity.lei, asked, identity.signing)
     signed = asked.model_copy(update={"signature": signature})
     return card.model_copy(

@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import IO
 
 from node.network.network_file import Network
-from node.register.stored import refuse_another
+from node.register.replay import check_same_network
 from node.setup.settings import NodeSettings, SettingsError
-from node.store.sealed_days import FOLDER
-from node.store.store import STORE_FILE, keep_setting
+from node.store.archived_days import FOLDER
+from node.store.store import STORE_FILE, save_setting
 
 STREAM = "LEDGER"  # of the first generation
 LOCK_FILE = "lock"
@@ -21,7 +21,7 @@ _LOOKS, _LOOK_SECONDS = 20, 0.05  # `is_running` holds the lock briefly
 
 
 @contextmanager
-def alone(folder: Path) -> Iterator[IO[bytes]]:
+def lock_data_folder(folder: Path) -> Iterator[IO[bytes]]:
     """Lock the data folder until the block or process ends: two nodes would destroy one store."""
     with (folder / LOCK_FILE).open("wb") as lock:
         os.fchmod(lock.fileno(), 0o600)
@@ -52,7 +52,7 @@ def is_running(data_folder: Path) -> bool:
     return False
 
 
-def is_brought_back(data_folder: Path) -> bool:
+def is_fresh_from_backup(data_folder: Path) -> bool:
     """Return whether the store was copied from a backup and not used since: it has no lock file."""
     return (data_folder / STORE_FILE).exists() and not (data_folder / LOCK_FILE).exists()
 
@@ -62,13 +62,13 @@ def server_folder(settings: NodeSettings) -> Path:
     return settings.data_folder / "nats"
 
 
-def name_old_days(connection: sqlite3.Connection, settings: NodeSettings) -> None:
+def save_archive_folder(connection: sqlite3.Connection, settings: NodeSettings) -> None:
     """Record node.toml's folder of archived days in the store, so that its readers find the files."""
     if settings.old_days is not None:
-        keep_setting(connection, FOLDER, str(settings.old_days.folder))
+        save_setting(connection, FOLDER, str(settings.old_days.folder))
 
 
 def check_network(connection: sqlite3.Connection, network: Network) -> None:
     """Bind a new store to this network. Raises NetworkError if the store belongs to another."""
-    refuse_another(connection, network)
-    keep_setting(connection, "network", network.id.hex())
+    check_same_network(connection, network)
+    save_setting(connection, "network", network.id.hex())

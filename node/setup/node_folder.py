@@ -8,7 +8,7 @@ import tomli_w
 
 from canonical.base import Canonical
 from node.base.private_file import write_private
-from node.network.loading import NetworkError, load_network
+from node.network.loader import NetworkError, load_network
 from node.network.network_file import Network
 from node.setup.settings import ClientSettings, NodeSettings
 
@@ -25,7 +25,7 @@ def write_node(folder: Path, network: Network, settings: NodeSettings, cluster_s
     if written.id != network.id:
         raise NetworkError(f"{folder / NETWORK_FILE} does not read back as it was written")
     tree = settings.model_dump(mode="json", exclude_none=True, exclude={"clients"})
-    write_tree(folder / NODE_FILE, tree)
+    write_toml_data(folder / NODE_FILE, tree)
     write_private(folder / "keys" / "cluster.secret", cluster_secret.encode())
     clients = folder / "clients"
     clients.mkdir(mode=0o700, exist_ok=True)
@@ -35,14 +35,14 @@ def write_node(folder: Path, network: Network, settings: NodeSettings, cluster_s
 
 def write_client(folder: Path, client: ClientSettings) -> None:
     """Write a client's settings to `folder`/<name>.toml."""
-    write_tree(folder / f"{client.name}.toml", client.model_dump(mode="json", exclude_none=True))
+    write_toml_data(folder / f"{client.name}.toml", client.model_dump(mode="json", exclude_none=True))
 
 
 def write_toml(path: Path, value: Canonical) -> None:
     """Write a canonical object as TOML."""
-    write_tree(path, value.model_dump(mode="json", exclude_none=True))
+    write_toml_data(path, value.model_dump(mode="json", exclude_none=True))
 
 
-def write_tree(path: Path, tree: Mapping[str, Any]) -> None:
+def write_toml_data(path: Path, tree: Mapping[str, Any]) -> None:
     """Write a mapping as a TOML file atomically, readable only by its owner."""
     write_private(path, tomli_w.dumps(tree).encode())

@@ -9,20 +9,23 @@ from typing import Annotated
 
 from pydantic import BaseModel, ConfigDict, Field, IPvAnyNetwork, model_validator
 
-from adapters.settings_text import HOST, like
+from adapters.settings_text import HOST, pattern_validator
 from canonical.identifiers import Lei
 
 CLOSED = ConfigDict(frozen=True, extra="forbid")  # so that a misspelt name is an error
 Port = Annotated[int, Field(ge=1, le=65535)]
 PageAddress = Annotated[
-    str, like(r"https?://[^/?#@\s]+", "write scheme, name and port alone, such as https://page.sp1.example")
+    str,
+    pattern_validator(
+        r"https?://[^/?#@\s]+", "write scheme, name and port alone, such as https://page.sp1.example"
+    ),
 ]
 HeaderName = Annotated[
-    str, like(r"[A-Za-z0-9-]{1,64}", "write the name of a header, such as X-Forwarded-Email")
+    str, pattern_validator(r"[A-Za-z0-9-]{1,64}", "write the name of a header, such as X-Forwarded-Email")
 ]
 SignOutUrl = Annotated[
     str,
-    like(
+    pattern_validator(
         r"(https?://[A-Za-z0-9.:\[\]-]+)?/[A-Za-z0-9._~%?][A-Za-z0-9._~%/?&=:+@-]*",
         "write a path or an address with a path, percent-encoded, such as /oauth2/sign_out",
     ),

@@ -5,13 +5,13 @@ from typing import Annotated
 
 from pydantic import BaseModel, ConfigDict, model_validator
 
-from adapters.settings_text import like
+from adapters.settings_text import pattern_validator
 from canonical.identifiers import Instrument
 from canonical.settlement.instruction import QuantityType
 
 _Entry = Annotated[
     str,
-    like(
+    pattern_validator(
         r"[A-Z]{2}[A-Z0-9]{0,10}|[0-9][A-Z0-9]{3,8}",
         "write an ISIN, how ISINs begin, or a Japanese security code, such as JP1103551K72, JP1 or 7203",
     ),

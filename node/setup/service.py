@@ -5,8 +5,8 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 
+from node.setup.package_data import shared_folder
 from node.setup.settings import SettingsError
-from node.setup.shipped import shared_folder
 
 PROGRAMS, FOLDER, USER = "/opt/yakujo/bin", "/srv/yakujo", "yakujo"
 """What stands for these in the shipped files."""
@@ -25,7 +25,7 @@ _MADE_ALIVE = (
 )
 
 
-def written_service(root: Path, folder: Path, user: str) -> list[Path]:
+def write_service_files(root: Path, folder: Path, user: str) -> list[Path]:
     """Write the systemd files under `root` for a node in `folder` run by `user`; return their paths.
 
     Raises SettingsError if a path or name has characters that systemd would interpret.
@@ -57,7 +57,7 @@ def _adapted(text: str, instead: Mapping[str, str]) -> str:
     )
 
 
-def make_alive() -> None:
+def register_service() -> None:
     """Make systemd create the user and folder and reload its units. Raises SettingsError on failure."""
     for command in _MADE_ALIVE:
         done = subprocess.run(command, capture_output=True, text=True, check=False)

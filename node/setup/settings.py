@@ -21,23 +21,23 @@ from pydantic import (
 
 from adapters.catalog import FORMATS, LINKS
 from adapters.errors import YakujoError
+from adapters.file_errors import describe_read_error
 from adapters.format import FormatSettings
 from adapters.link import LinkSettings
 from adapters.links.http.limits import HttpLimits
 from adapters.one_of import OneOf
 from adapters.secret_files import is_credential
-from adapters.settings_text import HOST, like
-from adapters.toml_text import toml_of
-from adapters.unreadable import unreadable
+from adapters.settings_text import HOST, pattern_validator
+from adapters.toml_text import parse_toml
 from canonical.identifiers import Bic, Lei
 from canonical.message import Kind
 from node.base.cpu_quota import cpu_quota
-from node.base.toml_files import WHOLE, faults_of
+from node.base.toml_files import WHOLE, explain_errors
 from node.setup.addresses import MailAddress, WebAddress
 from node.setup.page_settings import CLOSED, PageSettings, Port
-from node.setup.people_files import PeopleFiles, people_beside
 from node.setup.security_list import SecurityList
-from node.setup.toml_folder import hidden, toml_files
+from node.setup.toml_folder import find_listing_error, toml_files
+from node.setup.user_files import UserFiles, read_user_files
 
 
 def _written_time(given: object) -> object:
@@ -54,13 +54,13 @@ LOOPBACK = frozenset({"127.0.0.1", "localhost", "::1"})
 PROCESSES_USUAL_MAX = 8  # more would only wait for the writer
 
 
-def processors() -> int:
+def count_processors() -> int:
     """Count the processors that this process may use, by its affinity and its CPU quota."""
     count = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     return min(count, cpu_quota() or count)
 
 
-def usual_processes(count: int) -> int:
+def default_process_count(count: int) -> int:
     """Return the default process count: one more than the processors, capped, as they wait on each other."""
     return min(count + 1, PROCESSES_USUAL_MAX) if count > 1 else 1
 
@@ -69,13 +69,13 @@ class SettingsError(YakujoError):
     """A settings file is wrong; the message names the file, the field and what to change."""
 
 
-class Settings(BaseModel):
+class SettingsModel(BaseModel):
     """Base of all settings models. Unknown keys are errors, so that misspellings are caught."""
 
     model_config = CLOSED
 
 
-class EmbeddedLedger(Settings):
+class EmbeddedLedger(SettingsModel):
     """Settings for a nats-server that the daemon runs itself. routes: "host:port" of peers' cluster ports.
 
     host: where the other members reach the cluster port. route_tls: whether the members' nats-servers encrypt
@@ -92,7 +92,7 @@ class EmbeddedLedger(Settings):
     cluster_secret_file: Path
 
 
-class ExternalLedger(Settings):
+class ExternalLedger(SettingsModel):
     """Settings for an externally managed nats-server, such as one under systemd. password_file: mode 0600.
 
     fence_command: the argument list that stops that server if its copy of the ledger is damaged.
@@ -106,7 +106,7 @@ class ExternalLedger(Settings):
     fence_command: tuple[str, ...] = ()
 
 
-class ClientSettings(Settings):
+class ClientSettings(SettingsModel):
     """The settings of one client system of this SP.
 
     institution: the LEI that it acts for. mappings: the folder of its mappings, shipped or its own. reads:
@@ -129,7 +129,7 @@ class ClientSettings(Settings):
 
     name: Annotated[
         str,
-        like(
+        pattern_validator(
             r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}",
             "write up to 64 letters, digits, dots, _ and -, such as manager-csv",
         ),
@@ -169,7 +169,7 @@ class ClientSettings(Settings):
             raise ValueError(
                 f'link kind "{link.kind}" carries only format "{link.carries[0]}": set that format'
             )
-        if twice := self.format.model_fields_set & link.of_format.keys():
+        if twice := self.format.model_fields_set & link.format_overrides.keys():
             raise ValueError(f"{' and '.join(sorted(twice))}: give that under [link], not with the format")
         named = {self.mappings, *self.reads.values(), *self.copies.values(), *self.staff.values()}
         named.add(self.result or self.mappings)
@@ -203,13 +203,13 @@ class ClientSettings(Settings):
     @property
     def whole_format(self) -> FormatSettings:
         """The format's settings, merged with `xsd_folder` and the format options that the link sets."""
-        elsewhere = {"xsd_folder": self.xsd_folder, **self.link.of_format}
+        elsewhere = {"xsd_folder": self.xsd_folder, **self.link.format_overrides}
         own = type(self.format).model_fields
         found = {name: value for name, value in elsewhere.items() if name in own and value is not None}
         return self.format.model_copy(update=found)
 
 
-class TokenSettings(Settings):
+class TokenSettings(SettingsModel):
     """A PKCS#11 token whose key `key` wraps the private keys. module: its library. token: its label."""
 
     module: Path
@@ -218,7 +218,7 @@ class TokenSettings(Settings):
     pin_file: Path
 
 
-class ApiSettings(Settings):
+class ApiSettings(SettingsModel):
     """The settings of the HTTP API. Any address other than loopback needs a PEM certificate and its key.
 
     answer_seconds: the time limit of one store query. questions: the most concurrent queries per client, and
@@ -234,7 +234,7 @@ class ApiSettings(Settings):
     limits: HttpLimits = HttpLimits()
 
 
-class MetricsSettings(Settings):
+class MetricsSettings(SettingsModel):
     """Where Prometheus fetches the node's metrics. Any other address than loopback needs the certificate."""
 
     host: Annotated[str, HOST] = "127.0.0.1"
@@ -243,7 +243,7 @@ class MetricsSettings(Settings):
     key_file: Path | None = None
 
 
-class WebhookSettings(Settings):
+class WebhookSettings(SettingsModel):
     """A webhook that receives alarms as JSON by POST. token_file: holds a bearer token to send."""
 
     url: WebAddress
@@ -263,7 +263,7 @@ class TelemetrySettings(WebhookSettings):
     seconds: Annotated[float, Field(ge=5, le=3_600)] = 60.0
 
 
-class MailSettings(Settings):
+class MailSettings(SettingsModel):
     """The mail server and recipients for alarm notices.
 
     security: "starttls" is usual at port 587, "tls" at 465. password_file: of `user`.
@@ -286,7 +286,7 @@ class MailSettings(Settings):
         return self
 
 
-class AlarmSettings(Settings):
+class AlarmSettings(SettingsModel):
     """The destinations of alarm notices, and the thresholds of some alarms.
 
     before_deadline_seconds: how long before a deadline open trades raise an alarm. member_silent_seconds: how
@@ -306,14 +306,14 @@ def _usual(alarms: AlarmSettings) -> bool:
     return alarms == AlarmSettings()
 
 
-class DiskSettings(Settings):
+class DiskSettings(SettingsModel):
     """The limits at which client input is paused: full_percent used, or less than low_bytes free."""
 
     full_percent: Annotated[int, Field(ge=50, le=99)] = 85
     low_bytes: Annotated[int, Field(ge=16 * 1024 * 1024)] = 512 * 1024 * 1024
 
 
-class OldDaysSettings(Settings):
+class ArchivedDaysSettings(SettingsModel):
     """The nightly move of messages and blocks older than `after_days` to `folder`. at: network time."""
 
     folder: Path
@@ -321,7 +321,7 @@ class OldDaysSettings(Settings):
     at: TimeOfDay = datetime.time(3, 30)
 
 
-class NodeSettings(Settings):
+class NodeSettings(SettingsModel):
     """The settings of one node, from node.toml. provider_bic: the SP's BIC for message headers.
 
     scrub_at: when the whole archive is verified each night, in network time. processes: how many work for the
@@ -330,7 +330,10 @@ class NodeSettings(Settings):
     """
 
     sp: Annotated[
-        str, like(r"[a-z0-9][a-z0-9-]{0,31}", "write up to 32 small letters, digits and -, such as sp1")
+        str,
+        pattern_validator(
+            r"[a-z0-9][a-z0-9-]{0,31}", "write up to 32 small letters, digits and -, such as sp1"
+        ),
     ]
     network_file: Path = Path("network.toml")
     keys_folder: Path = Path("keys")
@@ -344,19 +347,19 @@ class NodeSettings(Settings):
     api: ApiSettings | None = None
     page: PageSettings | None = None
     metrics: MetricsSettings | None = None
-    old_days: OldDaysSettings | None = None
+    old_days: ArchivedDaysSettings | None = None
     telemetry: TelemetrySettings | None = None
     alarms: Annotated[AlarmSettings, Field(exclude_if=_usual)] = AlarmSettings()
     ledger: Annotated[EmbeddedLedger | ExternalLedger, Field(discriminator="kind")]
     clients: tuple[ClientSettings, ...] = ()
 
     _file: Path | None = PrivateAttr(None)
-    _people: PeopleFiles = PrivateAttr(default_factory=dict)
+    _people: UserFiles = PrivateAttr(default_factory=dict)
 
     @property
-    def processes_here(self) -> int:
+    def process_count(self) -> int:
         """The number of node processes: as configured, or the default for this host."""
-        return self.processes or usual_processes(processors())
+        return self.processes or default_process_count(count_processors())
 
     @property
     def file(self) -> Path | None:
@@ -369,11 +372,11 @@ class NodeSettings(Settings):
         return _client_files(self._file) if self._file else ()
 
     @property
-    def people_files(self) -> PeopleFiles:
+    def user_files(self) -> UserFiles:
         """The users' files, with their contents at the time when the settings were read."""
         return self._people
 
-    def with_people(self, files: PeopleFiles) -> "NodeSettings":
+    def with_users(self, files: UserFiles) -> "NodeSettings":
         """Return a copy of the settings with these users' files."""
         found = self.model_copy()
         found._people = files
@@ -396,7 +399,7 @@ def load_settings(path: Path) -> NodeSettings:
     return settings.model_copy(update={"clients": clients})
 
 
-def load_readable(path: Path) -> tuple[NodeSettings, tuple[str, ...]]:
+def load_valid_settings(path: Path) -> tuple[NodeSettings, tuple[str, ...]]:
     """Load the settings, skipping invalid client files; return them and those files' errors.
 
     Raises SettingsError if `path` itself is invalid.
@@ -419,10 +422,10 @@ def load_without_clients(path: Path) -> NodeSettings:
     if settings.clients:
         raise SettingsError(f"{path}: clients: each client has its own file in {path.parent / 'clients'}")
     settings._file = path
-    return settings.with_people(people_beside(path))
+    return settings.with_users(read_user_files(path))
 
 
-def with_clients_of_now(settings: NodeSettings) -> NodeSettings:
+def reload_clients(settings: NodeSettings) -> NodeSettings:
     """Return the settings with the clients' files read again, or unchanged if any of them is invalid."""
     if settings._file is None:
         return settings
@@ -438,11 +441,11 @@ def _client_files(path: Path) -> tuple[Path, ...]:
 def _clients(path: Path, wrong: list[str]) -> tuple[ClientSettings, ...]:
     """The clients of all files beside node.toml; the mistakes of all of them go into `wrong`."""
     clients, files = dict[str, ClientSettings](), dict[str, str]()
-    if fault := hidden(path.parent / "clients"):  # unreadable clients must not count as removed
+    if fault := find_listing_error(path.parent / "clients"):  # unreadable clients must not count as removed
         wrong.append(fault)
     for file in _client_files(path):
         try:
-            client = client_in(file)
+            client = load_client_settings(file)
         except SettingsError as error:
             wrong.append(str(error))
             continue
@@ -454,21 +457,21 @@ def _clients(path: Path, wrong: list[str]) -> tuple[ClientSettings, ...]:
     return tuple(clients.values())
 
 
-def client_in(path: Path) -> ClientSettings:
+def load_client_settings(path: Path) -> ClientSettings:
     """Load one client's settings file. Raises SettingsError."""
-    return settings_file(path, ClientSettings)
+    return load_settings_file(path, ClientSettings)
 
 
-def settings_file(path: Path, model: type[Model], said: bytes = b"") -> Model:
+def load_settings_file(path: Path, model: type[Model], said: bytes = b"") -> Model:
     """Validate a TOML file, or its earlier bytes `said`, as `model`. Raises SettingsError."""
     return _load(path, model, _tree(path, said))
 
 
 def _tree(path: Path, said: bytes = b"") -> dict[str, Any]:
     try:
-        return toml_of(said or path.read_bytes())
+        return parse_toml(said or path.read_bytes())
     except OSError as error:
-        raise SettingsError(unreadable(path, error)) from error
+        raise SettingsError(describe_read_error(path, error)) from error
     except ValueError as error:
         raise SettingsError(f"{path} is not TOML: {error}") from error
 
@@ -477,7 +480,7 @@ def _load(path: Path, model: type[Model], tree: dict[str, Any]) -> Model:
     try:
         return _anchored(model.model_validate(tree), path.parent)
     except ValidationError as error:
-        faults = [f"{path}: {place}: {text}" for place, text in faults_of(error, model)]
+        faults = [f"{path}: {place}: {text}" for place, text in explain_errors(error, model)]
         raise SettingsError("\n".join(faults).replace(f"{path}: {WHOLE}: ", f"{path}: ")) from error
 
 

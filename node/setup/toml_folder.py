@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from adapters.unreadable import unreadable
+from adapters.file_errors import describe_read_error
 
 _LEFT_BESIDE: Final = ("._", ".#")
 """Name prefixes of the helper files that macOS and Emacs create beside ordinary ones."""
@@ -16,16 +16,16 @@ def toml_files(folder: Path, pattern: str = "*.toml") -> tuple[Path, ...]:
     return tuple(sorted(file for file in folder.glob(pattern) if not file.name.startswith(_LEFT_BESIDE)))
 
 
-def hidden(folder: Path) -> str:
+def find_listing_error(folder: Path) -> str:
     """Return an error text if a folder exists but cannot be listed, else an empty string."""
     try:
         os.listdir(folder)  # noqa: PTH208 - as `glob` does, which passes over what it may not read
     except OSError as error:
-        return unreadable(folder, error) if os.path.lexists(folder) else ""
+        return describe_read_error(folder, error) if os.path.lexists(folder) else ""
     return ""
 
 
-def misnamed(folder: Path) -> Iterator[str]:
+def find_misnamed_files(folder: Path) -> Iterator[str]:
     """Yield an error text for each file that is ignored because of a suffix such as .TOML or .toml.txt."""
     for file in sorted(folder.glob("*")):
         plain = file.name.lower().removesuffix(".txt")

@@ -11,16 +11,16 @@ from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
-from adapters.secret_files import passphrase_in
+from adapters.secret_files import read_secret
 from node.keys.files import load_keys
 from node.keys.identity import create_identity
 from node.network.network_file import Network
-from node.setup.cards import SetupError, make_member, sp_name
-from node.setup.founding import found_alone
+from node.setup.cards import SetupError, make_member, validate_sp_name
+from node.setup.genesis import create_signed_network
 from node.setup.node_folder import NODE_FILE, write_node
+from node.setup.package_data import shared_folder
 from node.setup.page_settings import PageSettings
 from node.setup.settings import EmbeddedLedger, NodeSettings
-from node.setup.shipped import shared_folder
 
 CLIENTS = ("broker-files", "manager-cp932")
 FIRST_PORT = 14222
@@ -40,14 +40,14 @@ def make_trial(folder: Path, sp: str, first_port: int, passphrase_file: Path | N
         agreeing = relationship.setdefault("rules", {}).setdefault("agreeing", {})
         agreeing["own_figures_first"] = False
     settings = NodeSettings(
-        sp=sp_name(sp),
+        sp=validate_sp_name(sp),
         passphrase_file=passphrase_file.absolute() if passphrase_file else None,
         provider_bic=PROVIDER_BIC,
-        ledger=ledger_alone(first_port),
+        ledger=trial_ledger_settings(first_port),
         page=PageSettings(port=page_port(first_port)),
         processes=1,
     )
-    network = found_in(folder, plan, settings)
+    network = create_single_node(folder, plan, settings)
     _copy_examples(shipped, folder)
     return network
 
@@ -57,7 +57,7 @@ def page_port(first_port: int) -> int:
     return first_port + _APART if first_port < PORT_MAX - _APART else first_port - _APART
 
 
-def ledger_alone(first_port: int) -> EmbeddedLedger:
+def trial_ledger_settings(first_port: int) -> EmbeddedLedger:
     """Return the settings of a stand-alone embedded nats-server on `first_port` and the next two."""
     return EmbeddedLedger(
         kind="embedded",
@@ -68,7 +68,7 @@ def ledger_alone(first_port: int) -> EmbeddedLedger:
     )
 
 
-def found_in(folder: Path, plan: Mapping[str, Any], settings: NodeSettings) -> Network:
+def create_single_node(folder: Path, plan: Mapping[str, Any], settings: NodeSettings) -> Network:
     """Create a one-member network's node in `folder`, with keys for all institutions of the plan.
 
     Raises SetupError, KeyFileError.
@@ -76,16 +76,16 @@ def found_in(folder: Path, plan: Mapping[str, Any], settings: NodeSettings) -> N
     if (folder / NODE_FILE).exists():
         raise SetupError(f"{folder / NODE_FILE} exists and is not overwritten: choose another folder")
     leis = [institution["lei"] for institution in plan["institutions"]]
-    passphrase = passphrase_in(settings.passphrase_file)
+    passphrase = read_secret(settings.passphrase_file)
     card = make_member(folder, settings.sp, leis, passphrase)
     identities = [create_identity(folder / "institutions" / lei, lei, passphrase) for lei in leis]
     founder = load_keys(folder / "keys", passphrase).signing
-    network = found_alone(plan, [card], identities, {settings.sp: founder})
+    network = create_signed_network(plan, [card], identities, {settings.sp: founder})
     write_node(folder, network, settings, secrets.token_hex(32))
     return network
 
 
-def lay_out_examples(folder: Path, sp: str) -> None:
+def write_example_files(folder: Path, sp: str) -> None:
     """Copy the example plan.toml and node.toml into a founder's folder, keeping existing files."""
     shipped = shared_folder("conf")
     for name in ("plan.toml", NODE_FILE):

@@ -9,19 +9,25 @@ from typing import Literal
 
 from adapters.format import Fields
 from canonical.problems import Problem
-from node.base.printed import PrintedModel
-from node.shadow.comparing import Cause, Differing, differences, unwritten, words
-from node.shadow.told_messages import About, ToldMessages
-from node.shadow.written_fields import Names, WrittenFields
+from node.base.output_model import OutputModel
+from node.shadow.answer_decoder import AnswerDecoder, AnswerSubject
+from node.shadow.message_diff import (
+    DifferenceCause,
+    NativeFieldDifference,
+    find_explanation,
+    find_field_differences,
+    find_unmapped_fields,
+)
+from node.shadow.written_fields import Names, OutboundFields
 
 MESSAGE = "message"
 System = Literal["new", "old"]
 
-Said = Sequence[list[Fields]]
+AnswerHistory = Sequence[list[Fields]]
 """All that one system sent a client on one subject, in order; each entry may have several messages."""
 
 
-class Figures(PrintedModel):
+class ShadowClientCounts(OutputModel):
     """Counts of a client's answers and copies by comparison result. unreadable: files in no known layout."""
 
     client: str
@@ -32,7 +38,7 @@ class Figures(PrintedModel):
     unreadable: int
 
 
-class Group(PrintedModel):
+class DifferenceGroup(OutputModel):
     """The differences in one field that have one cause. at, field: its native and canonical names.
 
     new, old, reference and explanation (the systems' own free text) come from the first message.
@@ -42,7 +48,7 @@ class Group(PrintedModel):
     message: str
     at: str
     field: str
-    cause: Cause
+    cause: DifferenceCause
     messages: int
     new: str
     old: str
@@ -50,7 +56,7 @@ class Group(PrintedModel):
     explanation: str
 
 
-class Alone(PrintedModel):
+class OneSystemMessages(OutputModel):
     """A group of messages that only one system sent. reference, explanation: from the first message."""
 
     client: str
@@ -62,7 +68,7 @@ class Alone(PrintedModel):
     explanation: str
 
 
-class Unread(PrintedModel):
+class UnreadableFiles(OutputModel):
     """A count of files that fit none of the client's layouts. field, text: the first file's problem."""
 
     client: str
@@ -72,20 +78,20 @@ class Unread(PrintedModel):
     text: str
 
 
-class ShadowReport(PrintedModel):
+class ShadowReport(OutputModel):
     """The result of `shadow report`. not_compared: fields that the old system writes but no mapping does."""
 
     since: datetime
     until: datetime
-    clients: tuple[Figures, ...]
-    differences: tuple[Group, ...]
-    alone: tuple[Alone, ...]
-    unread: tuple[Unread, ...]
+    clients: tuple[ShadowClientCounts, ...]
+    differences: tuple[DifferenceGroup, ...]
+    alone: tuple[OneSystemMessages, ...]
+    unread: tuple[UnreadableFiles, ...]
     not_compared: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class DifferenceRow:
     """One difference as a spreadsheet row. cause may also be that only one system sent the message."""
 
     client: str
@@ -100,31 +106,37 @@ class Row:
     explanation: str
 
 
-class Findings:
+class ShadowFindings:
     """A collector of differences between the systems. note: called for each. without: fields to ignore."""
 
-    def __init__(self, note: Callable[[Row], None], without: Collection[str]) -> None:
+    def __init__(self, note: Callable[[DifferenceRow], None], without: Collection[str]) -> None:
         self._note = note
         self._without = frozenset(without)
         self._counts: dict[str, Counter[str]] = {}
-        self._groups: dict[tuple[str, str, str, Cause], Group] = {}
-        self._alone: dict[tuple[str, str, str, str], Alone] = {}
-        self._unread: dict[tuple[str, System], Unread] = {}
+        self._groups: dict[tuple[str, str, str, DifferenceCause], DifferenceGroup] = {}
+        self._alone: dict[tuple[str, str, str, str], OneSystemMessages] = {}
+        self._unread: dict[tuple[str, System], UnreadableFiles] = {}
         self._not_compared: dict[str, None] = {}
         self._shapes: set[Names] = set()
 
-    def compare(self, told: ToldMessages, pair: tuple[About, About], new: Said, old: Said) -> None:
+    def compare(
+        self,
+        told: AnswerDecoder,
+        pair: tuple[AnswerSubject, AnswerSubject],
+        new: AnswerHistory,
+        old: AnswerHistory,
+    ) -> None:
         """Compare and count the messages that both systems sent a client on one subject."""
         client, (about, other) = told.client, pair
-        self._pass_over(told, pair, new, old)
+        self._note_uncompared(told, pair, new, old)
         found = self._differing(told, pair, new, old)
         self._count(client, "differing" if found else "equal")
         explanation = _explained(told, (about, new), (other, old)) if found else ""
         for one in found:
             values = one.at, one.field, one.cause, one.new, one.old, explanation
-            self._note(Row(client, about.reference, about.fund, about.message, *values))
+            self._note(DifferenceRow(client, about.reference, about.fund, about.message, *values))
             key = client, about.message, one.at, one.cause
-            known = self._groups.get(key) or Group(
+            known = self._groups.get(key) or DifferenceGroup(
                 client=client,
                 message=about.message,
                 at=one.at,
@@ -138,7 +150,9 @@ class Findings:
             )
             self._groups[key] = known.model_copy(update={"messages": known.messages + 1})
 
-    def alone(self, told: ToldMessages, system: System, about: About, said: Said) -> None:
+    def count_unpaired(
+        self, told: AnswerDecoder, system: System, about: AnswerSubject, said: AnswerHistory
+    ) -> None:
         """Count a message that only one system sent to a client."""
         client = told.client
         self._count(client, f"only_{system}")
@@ -147,10 +161,12 @@ class Findings:
         shown = (status, "") if system == "new" else ("", status)
         cause = f"only the {system} one answers"
         self._note(
-            Row(client, about.reference, about.fund, about.message, "", "", cause, *shown, explanation)
+            DifferenceRow(
+                client, about.reference, about.fund, about.message, "", "", cause, *shown, explanation
+            )
         )
         key = client, system, about.message, status
-        known = self._alone.get(key) or Alone(
+        known = self._alone.get(key) or OneSystemMessages(
             client=client,
             system=system,
             message=about.message,
@@ -161,43 +177,57 @@ class Findings:
         )
         self._alone[key] = known.model_copy(update={"messages": known.messages + 1})
 
-    def unreadable(self, client: str, system: System, problem: Problem) -> None:
+    def count_unreadable(self, client: str, system: System, problem: Problem) -> None:
         """Count an unreadable file; it can be this node's own if the mapping has since changed."""
         self._count(client, "unreadable")
-        first = Unread(client=client, system=system, files=0, field=problem.field, text=problem.text)
+        first = UnreadableFiles(client=client, system=system, files=0, field=problem.field, text=problem.text)
         known = self._unread.get((client, system), first)
         self._unread[client, system] = known.model_copy(update={"files": known.files + 1})
 
     def _count(self, client: str, what: str) -> None:
         self._counts.setdefault(client, Counter())[what] += 1
 
-    def _pass_over(self, told: ToldMessages, pair: tuple[About, About], new: Said, old: Said) -> None:
+    def _note_uncompared(
+        self,
+        told: AnswerDecoder,
+        pair: tuple[AnswerSubject, AnswerSubject],
+        new: AnswerHistory,
+        old: AnswerHistory,
+    ) -> None:
         """Record the old system's unmapped fields. Fields that both systems have belong to the format."""
         about, other = pair
         shape = (other.message, *(name for one in old[-1] for name in one))
         if shape not in self._shapes:
             self._shapes.add(shape)
-            own = {name for one in new[-1] for name in unwritten(one, told.fields[about.message])}
-            found = (name for one in old[-1] for name in unwritten(one, told.fields[other.message]))
+            own = {name for one in new[-1] for name in find_unmapped_fields(one, told.fields[about.message])}
+            found = (
+                name for one in old[-1] for name in find_unmapped_fields(one, told.fields[other.message])
+            )
             self._not_compared |= dict.fromkeys(name for name in found if name not in own)
 
     def _differing(
-        self, told: ToldMessages, pair: tuple[About, About], new: Said, old: Said
-    ) -> list[Differing]:
+        self,
+        told: AnswerDecoder,
+        pair: tuple[AnswerSubject, AnswerSubject],
+        new: AnswerHistory,
+        old: AnswerHistory,
+    ) -> list[NativeFieldDifference]:
         """List the differences. Each system's last message must be among those of the other.
 
         The order in the other system depends on when the copies arrived.
         """
         about, other = pair
         if about.message != other.message:
-            return [Differing("", MESSAGE, Cause.VALUE, about.message, other.message)]
+            return [NativeFieldDifference("", MESSAGE, DifferenceCause.VALUE, about.message, other.message)]
         known = told.fields[about.message]
         by_new = min((self._compared(new[-1], one, known) for one in reversed(old)), key=len)
         return by_new or min((self._compared(one, old[-1], known) for one in reversed(new)), key=len)
 
-    def _compared(self, new: list[Fields], old: list[Fields], known: WrittenFields) -> list[Differing]:
+    def _compared(
+        self, new: list[Fields], old: list[Fields], known: OutboundFields
+    ) -> list[NativeFieldDifference]:
         rows = zip_longest(new, old, fillvalue=Fields())
-        every = (found for one, other in rows for found in differences(one, other, known))
+        every = (found for one, other in rows for found in find_field_differences(one, other, known))
         return [found for found in every if not {found.at, found.field} & self._without]
 
     def report(self, since: datetime, until: datetime) -> ShadowReport:
@@ -207,7 +237,7 @@ class Findings:
             since=since,
             until=until,
             clients=tuple(
-                Figures(client=client, **{name: counts[name] for name in names})
+                ShadowClientCounts(client=client, **{name: counts[name] for name in names})
                 for client, counts in self._counts.items()
             ),
             differences=tuple(sorted(self._groups.values(), key=lambda group: -group.messages)),
@@ -217,7 +247,7 @@ class Findings:
         )
 
 
-def _explained(told: ToldMessages, *said: tuple[About, Said]) -> str:
+def _explained(told: AnswerDecoder, *said: tuple[AnswerSubject, AnswerHistory]) -> str:
     """Join both systems' free-text explanations, without repeating identical ones."""
-    found = (words(messages[-1][0], told.fields[about.message]) for about, messages in said)
+    found = (find_explanation(messages[-1][0], told.fields[about.message]) for about, messages in said)
     return " / ".join(dict.fromkeys(filter(None, found)))

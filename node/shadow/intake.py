@@ -19,13 +19,13 @@ import structlog
 
 from adapters.link import Arrival, LargeFile, Receive
 from adapters.links.copies.settings import CopiesLinkSettings
-from adapters.links.folder.files import FileIdentity, StillChangingError, check_unchanged, open_whole
+from adapters.links.folder.files import FileChangingError, FileIdentity, check_unchanged, open_complete
 from adapters.links.folder.link import LARGE_BYTES, TakeInSections
 from node.clients.client import Client
-from node.fix.clients import speaks_fix
-from node.inbound.client_changes import Serving
-from node.shadow.copied_files import Copies, copies_in
-from node.shadow.record import Record, Taken
+from node.fix.clients import uses_fix
+from node.inbound.client_changes import ClientServices
+from node.shadow.copied_files import CopiedMessages, read_copies
+from node.shadow.old_answers import ImportedFile, OldAnswerStore
 from node.store import delivery_table
 from node.store.store import Store
 
@@ -37,10 +37,10 @@ File = tuple[Path, FileIdentity]
 log = structlog.get_logger(__name__)
 
 
-class Intake:
+class ShadowIntake:
     """The task that polls the copy folders of a shadow node's clients. folder: the node's data folder."""
 
-    def __init__(self, serving: Serving, store: Store, folder: Path) -> None:
+    def __init__(self, serving: ClientServices, store: Store, folder: Path) -> None:
         self._serving = serving
         self._store = store
         self._folder = folder
@@ -48,12 +48,12 @@ class Intake:
     async def run(self, receive: Receive) -> None:
         """Import new copies until cancelled."""
         next_look: dict[str, float] = {}
-        with Record(self._folder) as record:
-            copies = _Copies(record, receive, self._serving.inbound.taken_in_sections)
+        with OldAnswerStore(self._folder) as record:
+            copies = _Copies(record, receive, self._serving.inbound.ingest_in_sections)
             while True:
                 for name, client in dict(self._serving.clients).items():
                     if time.monotonic() >= next_look.get(name, 0.0):
-                        next_look[name] = time.monotonic() + await copies.look(client)
+                        next_look[name] = time.monotonic() + await copies.poll(client)
                 await self._store.write(delivery_table.mark_all_delivered)  # nobody waits for its answers
                 await asyncio.sleep(PAUSE_SECONDS)
 
@@ -61,23 +61,23 @@ class Intake:
 class _Copies:
     """The folders of all clients."""
 
-    def __init__(self, record: Record, receive: Receive, take_in_sections: TakeInSections) -> None:
+    def __init__(self, record: OldAnswerStore, receive: Receive, take_in_sections: TakeInSections) -> None:
         self._record = record
         self._receive = receive
         self._take_in_sections = take_in_sections
-        self._taken: dict[str, dict[str, Taken]] = {}
+        self._taken: dict[str, dict[str, ImportedFile]] = {}
         self._faults: dict[str, str] = {}
 
-    async def look(self, client: Client) -> float:
+    async def poll(self, client: Client) -> float:
         """Import a client's new files, sent messages first; return the seconds until the next poll."""
         link = client.settings.link
         assert isinstance(link, CopiesLinkSettings), "a shadow has no other clients"
         if client.name not in self._taken:
-            self._taken[client.name] = self._record.taken(client.name)
+            self._taken[client.name] = self._record.load_imported(client.name)
         for folder, is_sent in ((link.sent_folder, True), (link.answered_folder, False)):
-            files = await asyncio.to_thread(_news, folder, self._taken[client.name])
-            large = LARGE_BYTES if is_sent and not speaks_fix(client.settings) else sys.maxsize
-            for lot in _lots(files, large):
+            files = await asyncio.to_thread(_find_new_files, folder, self._taken[client.name])
+            large = LARGE_BYTES if is_sent and not uses_fix(client.settings) else sys.maxsize
+            for lot in _batch_files(files, large):
                 if lot[0][1].size <= large or not await self._is_taken_in_sections(client, *lot[0]):
                     await self._take(client, lot, is_sent=is_sent)
         return link.poll_seconds
@@ -89,15 +89,17 @@ class _Copies:
         arrivals = [Arrival(client.name, f"copy:{origin}", raw) for origin, raw in sent]
         for first in range(0, len(arrivals), TOGETHER):
             await asyncio.gather(*(self._receive(one) for one in arrivals[first : first + TOGETHER]))
-        taken = {str(path): Taken(replace(file, size=found.size), found.done) for path, file, found in read}
+        taken = {
+            str(path): ImportedFile(replace(file, size=found.size), found.done) for path, file, found in read
+        }
         answers = [one for _, _, found in read for one in found.answered]
-        await asyncio.to_thread(self._record.keep, client.name, taken, answers)
+        await asyncio.to_thread(self._record.save, client.name, taken, answers)
         self._taken[client.name] |= taken
 
     async def _is_taken_in_sections(self, client: Client, path: Path, file: FileIdentity) -> bool:
         """Import a very large file section by section; return False if it must be read whole."""
         try:
-            with await asyncio.to_thread(open_whole, path, file) as opened:
+            with await asyncio.to_thread(open_complete, path, file) as opened:
                 digest = await asyncio.to_thread(_digest_of, path)
                 large = LargeFile(
                     client=client.name,
@@ -111,14 +113,14 @@ class _Copies:
                     return False
         except OSError:
             return False  # reading it whole tells why
-        taken = {str(path): Taken(file, file.size)}
-        await asyncio.to_thread(self._record.keep, client.name, taken, ())
+        taken = {str(path): ImportedFile(file, file.size)}
+        await asyncio.to_thread(self._record.save, client.name, taken, ())
         self._taken[client.name] |= taken
         return True
 
     def _read(
         self, client: Client, files: Sequence[File], *, is_sent: bool
-    ) -> list[tuple[Path, FileIdentity, Copies]]:
+    ) -> list[tuple[Path, FileIdentity, CopiedMessages]]:
         """Read the files' messages, skipping files that cannot be read yet."""
         found = []
         for path, file in files:
@@ -126,8 +128,8 @@ class _Copies:
             has_grown = before and before.identity.inode == file.inode and before.identity.size < file.size
             done = before.done if before and has_grown else 0
             try:
-                found.append((path, file, copies_in(path, file, client.settings, done, is_sent=is_sent)))
-            except StillChangingError:
+                found.append((path, file, read_copies(path, file, client.settings, done, is_sent=is_sent)))
+            except FileChangingError:
                 continue  # it is looked at again
             except OSError as error:
                 self._note(str(path), client.name, error)
@@ -141,7 +143,7 @@ class _Copies:
             log.warning("a copy cannot be read", client=client, file=path, reason=reason)
 
 
-def _lots(files: Sequence[File], large: int) -> Iterator[list[File]]:
+def _batch_files(files: Sequence[File], large: int) -> Iterator[list[File]]:
     """Group files into batches; a file above `large` bytes gets its own."""
     lot: list[File] = []
     for one in files:
@@ -158,13 +160,13 @@ def _digest_of(path: Path) -> str:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 
-def _news(folder: Path, taken: Mapping[str, Taken]) -> list[File]:
+def _find_new_files(folder: Path, taken: Mapping[str, ImportedFile]) -> list[File]:
     """List the new or changed files under a folder, oldest first."""
     files = ((path, file) for path, file in _files(folder) if _is_new(taken.get(str(path)), file))
     return sorted(files, key=lambda found: (found[1].changed_ns, str(found[0])))
 
 
-def _is_new(known: Taken | None, file: FileIdentity) -> bool:
+def _is_new(known: ImportedFile | None, file: FileIdentity) -> bool:
     return known is None or known.identity != file
 
 

@@ -11,12 +11,12 @@ from pathlib import Path
 
 from adapters.errors import YakujoError
 from adapters.links.folder.link import LARGE_BYTES
-from adapters.sections import packed
+from adapters.sections import pack_section
 from node.clients.client import Client
 from node.fix.client_draft import ADMINISTRATIVE
-from node.fix.clients import comp_id_of, speaks_fix
-from node.fix.evidence import TYPES, RecordedHeader
-from node.fix.recorded_log import BYTES_MAX, LogFileError, recording_in
+from node.fix.clients import get_comp_id, uses_fix
+from node.fix.log_evidence import TYPES, RecordedHeader
+from node.fix.recorded_log import BYTES_MAX, LogFileError, read_fix_log
 from node.setup.settings import ClientSettings
 
 _BEGIN, _PACKED = b"8=FIX", ".gz"
@@ -40,7 +40,7 @@ class PastMessage:
         return self.file if self.line is None else f"{self.file}:{self.line}"
 
 
-def files_in(folder: Path, takes: Callable[[str], bool]) -> list[Path]:
+def list_message_files(folder: Path, takes: Callable[[str], bool]) -> list[Path]:
     """List the files under a folder whose names `takes` accepts; a path to a file gives that file.
 
     Names that begin with a dot are skipped as unfinished. Raises PastMessagesError if there are none.
@@ -60,7 +60,7 @@ def _is_hidden(path: Path, folder: Path) -> bool:
     return any(part.startswith(".") for part in path.relative_to(folder).parts)
 
 
-def past_messages(folder: Path, speaking: Client, sender: str = "") -> Iterator[PastMessage]:
+def read_past_messages(folder: Path, speaking: Client, sender: str = "") -> Iterator[PastMessage]:
     """Yield a client's past messages file by file, or section by section for very large files.
 
     sender: the client's CompID in logs, if its settings lack it. Raises PastMessagesError, OSError.
@@ -68,7 +68,7 @@ def past_messages(folder: Path, speaking: Client, sender: str = "") -> Iterator[
     client = speaking.settings
     root = folder if folder.is_dir() else folder.parent
     takes = client.link.takes
-    for path in files_in(folder, (lambda _: True) if speaks_fix(client) else _unpacked(takes)):
+    for path in list_message_files(folder, (lambda _: True) if uses_fix(client) else _unpacked(takes)):
         name = str(path.relative_to(root))
         size = path.stat().st_size
         if size > BYTES_MAX:
@@ -79,7 +79,7 @@ def past_messages(folder: Path, speaking: Client, sender: str = "") -> Iterator[
             yield from (PastMessage(name, None, section) for section in chain((first,), sections))
             continue
         raw = _contents(path)
-        if speaks_fix(client) and not is_one_message(raw):
+        if uses_fix(client) and not is_one_message(raw):
             yield from _logged(path, name, raw, client, sender)
         else:
             yield PastMessage(name, None, raw)
@@ -91,7 +91,7 @@ def _sections(path: Path, client: Client) -> Iterator[bytes]:
         if survey.sections:
             file.seek(0)
             digest = hashlib.file_digest(file, "sha256").hexdigest()
-            yield from (packed(section, file, digest) for section in survey.sections)
+            yield from (pack_section(section, file, digest) for section in survey.sections)
 
 
 def _unpacked(takes: Callable[[str], bool]) -> Callable[[str], bool]:
@@ -118,24 +118,24 @@ def is_one_message(raw: bytes) -> bool:
 def _logged(path: Path, name: str, raw: bytes, client: ClientSettings, sender: str) -> Iterator[PastMessage]:
     """The client's business messages in a log; of a file that is none, the whole, if its name is taken."""
     try:
-        recording = recording_in(path)
+        recording = read_fix_log(path)
     except LogFileError:
         if client.link.takes(path.name):
             yield PastMessage(name, None, raw)
         return
     heard = [RecordedHeader.of(message) for message in recording.messages]
-    own = sender or comp_id_of(client) or sender_in(heard, client.reads)
+    own = sender or get_comp_id(client) or infer_sender(heard, client.reads)
     for one in heard:
-        if is_said_by(one, own) and one.type not in ADMINISTRATIVE:
+        if is_sent_by(one, own) and one.type not in ADMINISTRATIVE:
             yield PastMessage(name, one.recorded.line, one.recorded.raw)
 
 
-def is_said_by(one: RecordedHeader, comp_id: str) -> bool:
+def is_sent_by(one: RecordedHeader, comp_id: str) -> bool:
     """Return whether this CompID sent the message, directly or through a hub (tag 115)."""
     return comp_id != "" and comp_id in (one.sender, one.value("115"))
 
 
-def sender_in(heard: Collection[RecordedHeader], reads: Collection[str]) -> str:
+def infer_sender(heard: Collection[RecordedHeader], reads: Collection[str]) -> str:
     """Return the CompID that sends most of this client's message types; a provider sends other types.
 
     Raises PastMessagesError if nobody sends them.

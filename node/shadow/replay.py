@@ -8,17 +8,24 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from adapters.mapping.file import load_mapping
-from node.base.printed import PrintedModel
-from node.base.toml_files import tables_in
-from node.clients.canonical_client import client_of
-from node.inspection.view import network_now
-from node.setup.settings import ClientSettings, NodeSettings, SettingsError, client_in
-from node.setup.shipped import shared_folder
-from node.shadow.past_messages import PastMessage, past_messages
-from node.shadow.readings import Cause, Causes, Reader, Reading, by_reference, unnumbered
+from node.base.output_model import OutputModel
+from node.base.toml_files import read_toml
+from node.clients.canonical_client import build_client
+from node.inspection.store_reader import load_current_network
+from node.setup.package_data import shared_folder
+from node.setup.settings import ClientSettings, NodeSettings, SettingsError, load_client_settings
+from node.shadow.past_messages import PastMessage, read_past_messages
+from node.shadow.replay_parser import (
+    ParsedPastMessage,
+    PastMessageParser,
+    RejectionCounter,
+    ReplayRejection,
+    index_by_reference,
+    strip_entry_numbers,
+)
 
 
-class Tally(PrintedModel):
+class ReplayCounts(OutputModel):
     """Counts of replayed messages by result, for one mapping.
 
     read: would go on the ledger. noted: copies for information. silent: files and messages that give no
@@ -30,10 +37,10 @@ class Tally(PrintedModel):
     noted: int = 0
     silent: int = 0
     incomplete: int = 0
-    causes: tuple[Cause, ...] = ()
+    causes: tuple[ReplayRejection, ...] = ()
 
 
-class Change(PrintedModel):
+class CandidateChange(OutputModel):
     """A field that the candidate mapping reads differently. messages: the number affected.
 
     before, after (empty for no value), place and reference come from the first message.
@@ -47,39 +54,39 @@ class Change(PrintedModel):
     reference: str
 
 
-class Compared(PrintedModel):
+class CandidateComparison(OutputModel):
     """The effect of a candidate mapping. accepted, refused: messages newly accepted, newly rejected.
 
     same, changed: messages that both mappings accept, with equal or different values.
     """
 
     mapping: str
-    result: Tally
+    result: ReplayCounts
     accepted: int
     refused: int
     same: int
     changed: int
-    changes: tuple[Change, ...]
+    changes: tuple[CandidateChange, ...]
 
 
-class Replayed(PrintedModel):
+class ReplayReport(OutputModel):
     """The result of replaying a client's past messages. files: the number of files read."""
 
     client: str
     files: int
-    result: Tally
-    candidate: Compared | None = None
+    result: ReplayCounts
+    candidate: CandidateComparison | None = None
 
     @property
-    def is_refused(self) -> bool:
+    def has_rejections(self) -> bool:
         """Whether any message is rejected; by the candidate mapping if there is one."""
         result = self.candidate.result if self.candidate is not None else self.result
         return bool(result.refused)
 
 
-def replay(
+def replay_messages(
     folder: Path, node: NodeSettings, name: str, candidate: Path | None = None, sender: str = ""
-) -> Replayed:
+) -> ReplayReport:
     """Replay a client's past messages. candidate: a mapping, a folder of mappings, or a client's file.
 
     Raises SettingsError, MappingError, PastMessagesError.
@@ -88,30 +95,30 @@ def replay(
     if settings is None:
         known = ", ".join(client.name for client in node.clients) or "none"
         raise SettingsError(f"{name} is no client of this node: there are {known}")
-    network = network_now(node)
+    network = load_current_network(node)
     wanted = [settings, *([with_candidate(settings, candidate)] if candidate is not None else [])]
-    clients = [client_of(one, network, node.provider_bic) for one in wanted]
-    readers = [Reader(client, network) for client in clients]
-    tallies = [_Counted() for _ in wanted]
+    clients = [build_client(one, network, node.provider_bic) for one in wanted]
+    readers = [PastMessageParser(client, network) for client in clients]
+    tallies = [_ReplayCounter() for _ in wanted]
     changes, files = _Changes(), set[str]()
-    for message in past_messages(folder, clients[0], sender):
+    for message in read_past_messages(folder, clients[0], sender):
         files.add(message.file)
         found = [_counted(reader, tally, message) for reader, tally in zip(readers, tallies, strict=True)]
         if candidate is not None:
             changes.add(*found)
     results = [tally.told(reader) for reader, tally in zip(readers, tallies, strict=True)]
     compared = changes.told(str(candidate), results[-1]) if candidate is not None else None
-    return Replayed(client=name, files=len(files), result=results[0], candidate=compared)
+    return ReplayReport(client=name, files=len(files), result=results[0], candidate=compared)
 
 
 def with_candidate(client: ClientSettings, path: Path) -> ClientSettings:
     """Return the client's settings with the candidate mappings. Raises SettingsError, MappingError."""
     if path.is_dir():
         return client.model_copy(update={"mappings": str(path.absolute())})
-    if "institution" in tables_in(path, SettingsError):
-        return client_in(path)
+    if "institution" in read_toml(path, SettingsError):
+        return load_client_settings(path)
     mapping, name = load_mapping(path, shared_folder("mappings")), str(path.absolute().with_suffix(""))
-    known = client.format.read_as(mapping.message, client.reads)
+    known = client.format.resolve_message_type(mapping.message, client.reads)
     if known in client.reads:
         return client.model_copy(update={"reads": {**client.reads, known: name}})
     # Files of another layout take the place of the one that there is; else it is a further message.
@@ -119,14 +126,14 @@ def with_candidate(client: ClientSettings, path: Path) -> ClientSettings:
     return client.model_copy(update={"reads": {**others, mapping.message: name}})
 
 
-class _Counted:
+class _ReplayCounter:
     """Running counts of replayed messages."""
 
     def __init__(self) -> None:
         self._read = self._refused = self._noted = 0
-        self._causes = Causes()
+        self._causes = RejectionCounter()
 
-    def add(self, reading: Reading) -> None:
+    def add(self, reading: ParsedPastMessage) -> None:
         if reading.noted:
             self._noted += 1
         elif reading.problems:
@@ -135,9 +142,9 @@ class _Counted:
         else:
             self._read += 1
 
-    def told(self, reader: Reader) -> Tally:
+    def told(self, reader: PastMessageParser) -> ReplayCounts:
         """Return the counts, including those that the parser keeps."""
-        return Tally(
+        return ReplayCounts(
             read=self._read,
             refused=self._refused,
             noted=self._noted,
@@ -147,7 +154,9 @@ class _Counted:
         )
 
 
-def _counted(reader: Reader, tally: _Counted, message: PastMessage) -> list[Reading]:
+def _counted(
+    reader: PastMessageParser, tally: _ReplayCounter, message: PastMessage
+) -> list[ParsedPastMessage]:
     readings = reader.read(message)
     for reading in readings:
         tally.add(reading)
@@ -159,16 +168,16 @@ class _Changes:
 
     def __init__(self) -> None:
         self._accepted = self._refused = self._same = self._changed = 0
-        self._changes: dict[str, Change] = {}
+        self._changes: dict[str, CandidateChange] = {}
 
-    def add(self, before: Iterable[Reading], after: Iterable[Reading]) -> None:
+    def add(self, before: Iterable[ParsedPastMessage], after: Iterable[ParsedPastMessage]) -> None:
         """Compare what one file says."""
-        old, new = by_reference(before), by_reference(after)
-        nothing = Reading("", "")
+        old, new = index_by_reference(before), index_by_reference(after)
+        nothing = ParsedPastMessage("", "")
         for key in dict.fromkeys((*old, *new)):
             self._compare(old.get(key, nothing), new.get(key, nothing))
 
-    def _compare(self, old: Reading, new: Reading) -> None:
+    def _compare(self, old: ParsedPastMessage, new: ParsedPastMessage) -> None:
         if old.said and new.said:
             differing = _differing(old.said, new.said)
             self._same += not differing
@@ -179,8 +188,8 @@ class _Changes:
             self._accepted += bool(new.said)
             self._refused += bool(old.said)
 
-    def _note(self, field: str, before: str, after: str, reading: Reading) -> None:
-        known = self._changes.get(field) or Change(
+    def _note(self, field: str, before: str, after: str, reading: ParsedPastMessage) -> None:
+        known = self._changes.get(field) or CandidateChange(
             field=field,
             before=before,
             after=after,
@@ -190,9 +199,9 @@ class _Changes:
         )
         self._changes[field] = known.model_copy(update={"messages": known.messages + 1})
 
-    def told(self, mapping: str, result: Tally) -> Compared:
+    def told(self, mapping: str, result: ReplayCounts) -> CandidateComparison:
         """Return the comparison, most frequent change first."""
-        return Compared(
+        return CandidateComparison(
             mapping=mapping,
             result=result,
             accepted=self._accepted,
@@ -209,5 +218,5 @@ def _differing(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, tupl
     for place in dict.fromkeys((*old, *new)):
         values = old.get(place, ""), new.get(place, "")
         if values[0] != values[1]:
-            found.setdefault(unnumbered(place), values)
+            found.setdefault(strip_entry_numbers(place), values)
     return found

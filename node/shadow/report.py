@@ -13,60 +13,60 @@ from itertools import groupby
 from operator import itemgetter
 
 from adapters.format import Fields
-from node.clients.canonical_client import client_of
+from node.clients.canonical_client import build_client
 from node.clients.client import Client
-from node.inspection.view import View
+from node.inspection.store_reader import StoreReader
 from node.setup.settings import SettingsError
-from node.shadow.findings import Findings, Row, ShadowReport, System
-from node.shadow.record import answered
-from node.shadow.told_messages import About, ToldMessages, Unreadable
+from node.shadow.answer_decoder import AnswerDecoder, AnswerSubject, UnreadableAnswerError
+from node.shadow.findings import DifferenceRow, ShadowFindings, ShadowReport, System
+from node.shadow.old_answers import load_old_answers
 from node.store import delivery_table
 
 WAITING_DAYS = 7  # for how long an answer waits for that of the other system
 _DAY = 86_400_000_000  # in microseconds
 
-Told = tuple[int, System, bytes]
+TimedAnswer = tuple[int, System, bytes]
 """An answer's time, system and bytes."""
 
 
-def shadow_report(
-    view: View,
+def build_shadow_report(
+    view: StoreReader,
     since: datetime,
     until: datetime,
     names: Collection[str] = (),
     without: Collection[str] = (),
-    note: Callable[[Row], None] = lambda _: None,
+    note: Callable[[DifferenceRow], None] = lambda _: None,
 ) -> ShadowReport:
     """Compare what both systems sent to clients from `since` until before `until`.
 
     names: clients; empty for all. without: fields to ignore. note: called for each difference. Raises
-    SettingsError, RecordError.
+    SettingsError, OldAnswersError.
     """
     if not view.network.shadow:
         raise SettingsError("this node is no shadow: make one with `yakujo shadow init`")
-    findings = Findings(note, without)
+    findings = ShadowFindings(note, without)
     period = int(since.timestamp() * 1_000_000), int(until.timestamp() * 1_000_000)
     for client in _clients(view, names):
         systems = _new(view, client.name, *period), _old(view, client.name, *period)
-        _compare(ToldMessages(client), merge(*systems, key=itemgetter(0)), findings)
+        _compare(AnswerDecoder(client), merge(*systems, key=itemgetter(0)), findings)
     return findings.report(since, until)
 
 
-def _clients(view: View, names: Collection[str]) -> Iterator[Client]:
+def _clients(view: StoreReader, names: Collection[str]) -> Iterator[Client]:
     """Yield the clients with a native format; no other system uses the canonical layout."""
     settings = view.settings
     if unknown := set(names) - {client.name for client in settings.clients}:
         raise SettingsError(f"{', '.join(sorted(unknown))} is no client of this shadow")
     for one in settings.clients:
         if not one.format.unmapped and (not names or one.name in names):
-            yield client_of(one, view.register.now, settings.provider_bic)
+            yield build_client(one, view.register.now, settings.provider_bic)
 
 
-def _old(view: View, client: str, since: int, until: int) -> Iterator[Told]:
-    return ((at, "old", raw) for at, raw in answered(view.settings.data_folder, client, since, until))
+def _old(view: StoreReader, client: str, since: int, until: int) -> Iterator[TimedAnswer]:
+    return ((at, "old", raw) for at, raw in load_old_answers(view.settings.data_folder, client, since, until))
 
 
-def _new(view: View, client: str, since: int, until: int) -> Iterator[Told]:
+def _new(view: StoreReader, client: str, since: int, until: int) -> Iterator[TimedAnswer]:
     rows = delivery_table.queued_between(view.connection, client, since, until)
     return ((at, "new", raw) for at, raw in rows)
 
@@ -79,16 +79,16 @@ class _Waiting:
     said: list[list[Fields]] = field(default_factory=list)
 
 
-def _compare(told: ToldMessages, every: Iterable[Told], findings: Findings) -> None:
+def _compare(told: AnswerDecoder, every: Iterable[TimedAnswer], findings: ShadowFindings) -> None:
     """Compare all that a client was told, day by day."""
-    waiting: dict[System, dict[About, _Waiting]] = {"new": {}, "old": {}}
+    waiting: dict[System, dict[AnswerSubject, _Waiting]] = {"new": {}, "old": {}}
     for day, today in groupby(every, key=lambda one: one[0] // _DAY):
         for _, system, raw in today:
             try:
                 for about, messages in told.read(raw).items():
                     waiting[system].setdefault(about, _Waiting(day)).said.append(messages)
-            except Unreadable as reason:
-                findings.unreadable(told.client, system, reason.problem)
+            except UnreadableAnswerError as reason:
+                findings.count_unreadable(told.client, system, reason.problem)
         for about, other in list(_pairs(waiting["new"], waiting["old"])):
             new, old = waiting["new"].pop(about), waiting["old"].pop(other)
             findings.compare(told, (about, other), new.said, old.said)
@@ -96,7 +96,9 @@ def _compare(told: ToldMessages, every: Iterable[Told], findings: Findings) -> N
     _give_up(told, waiting, None, findings)
 
 
-def _pairs(new: Collection[About], old: Collection[About]) -> Iterator[tuple[About, About]]:
+def _pairs(
+    new: Collection[AnswerSubject], old: Collection[AnswerSubject]
+) -> Iterator[tuple[AnswerSubject, AnswerSubject]]:
     """Pair subjects of the same native type, or else answers of different types to one message."""
     others = {(one.kind, one.reference, one.fund): one for one in old if one not in new}
     for about in new:
@@ -106,9 +108,12 @@ def _pairs(new: Collection[About], old: Collection[About]) -> Iterator[tuple[Abo
 
 
 def _give_up(
-    told: ToldMessages, waiting: dict[System, dict[About, _Waiting]], before: int | None, findings: Findings
+    told: AnswerDecoder,
+    waiting: dict[System, dict[AnswerSubject, _Waiting]],
+    before: int | None,
+    findings: ShadowFindings,
 ) -> None:
     """Count the messages that the other system never sent. before: only those of earlier days."""
     for system, left in waiting.items():
         for about in [about for about, one in left.items() if before is None or one.day < before]:
-            findings.alone(told, system, about, left.pop(about).said)
+            findings.count_unpaired(told, system, about, left.pop(about).said)

@@ -4,16 +4,18 @@ from collections.abc import Iterable
 from dataclasses import asdict, fields
 from pathlib import Path
 
-from adapters.format import Decoded
-from adapters.formats.delimited.format import Delimited
+from adapters.format import NativeMessage
+from adapters.formats.delimited.format import DelimitedFormat
 from adapters.formats.delimited.layout import DelimitedLayout
-from node.shadow.findings import Row
+from node.shadow.findings import DifferenceRow
 
 _LAYOUT = DelimitedLayout(
-    name="differences", columns=tuple(field.name for field in fields(Row)), encoding="utf-8-sig"
+    name="differences", columns=tuple(field.name for field in fields(DifferenceRow)), encoding="utf-8-sig"
 )
 
 
-def write_sheet(path: Path, rows: Iterable[Row]) -> None:
+def write_differences(path: Path, rows: Iterable[DifferenceRow]) -> None:
     """Write a CSV file with one row for each difference. Raises OSError."""
-    path.write_bytes(Delimited(_LAYOUT).encode([Decoded(_LAYOUT.name, asdict(row)) for row in rows]))
+    path.write_bytes(
+        DelimitedFormat(_LAYOUT).encode([NativeMessage(_LAYOUT.name, asdict(row)) for row in rows])
+    )

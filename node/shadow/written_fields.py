@@ -8,10 +8,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 
-from adapters.format import Decoded, Fields
-from adapters.mapping.converters import CONVERTERS, ConversionError, Options
-from adapters.mapping.paths import Path, first, parse_path
-from adapters.mapping.rules import HERE, FieldRule, Level, MappingFile
+from adapters.format import Fields, NativeMessage
+from adapters.mapping.converters import CONVERTERS, ConversionError, ConverterOptions
+from adapters.mapping.paths import Path, get_first, parse_path
+from adapters.mapping.rules import HERE, FieldRule, MappingFile, RuleLevel
 
 Names = tuple[str, ...]
 """The path of names to a native field, without entry selectors."""
@@ -31,19 +31,19 @@ _FIGURES = {
 
 
 @dataclass
-class Written:
+class OutboundField:
     """A native field that mappings write. places: its canonical paths. rules: empty for a constant."""
 
     places: list[str] = field(default_factory=list)
     rules: list[FieldRule] = field(default_factory=list)
 
     @property
-    def is_own(self) -> bool:
+    def is_system_specific(self) -> bool:
         """Whether each system has its own value here, such as an id or free text."""
-        return self.is_words or (bool(self.places) and all(_is_own(place) for place in self.places))
+        return self.is_free_text or (bool(self.places) and all(_is_own(place) for place in self.places))
 
     @property
-    def is_words(self) -> bool:
+    def is_free_text(self) -> bool:
         """Whether the field holds a free-text explanation."""
         return any(_last(place) in _WORDS for place in self.places)
 
@@ -76,17 +76,17 @@ class Written:
             )
             if is_date or rule.convert in _FIGURES:
                 try:
-                    return CONVERTERS[reader].decode(text, Options())
+                    return CONVERTERS[reader].decode(text, ConverterOptions())
                 except ConversionError:
                     continue
         return text.strip()
 
 
-class WrittenFields:
+class OutboundFields:
     """An index of one native message's fields, built from the mappings that write it."""
 
     def __init__(self, mappings: Sequence[MappingFile]) -> None:
-        self._fields: dict[Names, Written] = {}
+        self._fields: dict[Names, OutboundField] = {}
         for mapping in mappings:
             self._add(mapping, (), "")
         self._references = [path for m in mappings for path in _paths_to(m, _REFERENCES)]
@@ -98,20 +98,20 @@ class WrittenFields:
         ]
         self._funds = [path for m in mappings for path in _paths_to(m, _FUNDS)]
 
-    def at(self, names: Names) -> Written | None:
+    def at(self, names: Names) -> OutboundField | None:
         """Return the field at a path, or an enclosing part written as a whole; None if unmapped."""
         parts = (names[:count] for count in range(len(names), 0, -1))
         return next((self._fields[part] for part in parts if part in self._fields), None)
 
-    def reference(self, decoded: Decoded) -> str:
+    def reference(self, decoded: NativeMessage) -> str:
         """Return the reference of the message that is answered or copied.
 
         If there is none, return the values echoed from the client's message.
         """
-        texts = (first(decoded.fields, path) for path in self._echoes)
+        texts = (get_first(decoded.fields, path) for path in self._echoes)
         return _first_text(decoded, self._references) or " ".join(text for text in texts if text)
 
-    def fund(self, decoded: Decoded) -> str:
+    def fund(self, decoded: NativeMessage) -> str:
         """Return the fund that a message concerns; empty if it concerns the whole trade."""
         return _first_text(decoded, self._funds)
 
@@ -123,7 +123,7 @@ class WrittenFields:
                 return str(written.meaning(found))
         return ""
 
-    def _add(self, rules: Level, native: Names, canonical: str) -> None:
+    def _add(self, rules: RuleLevel, native: Names, canonical: str) -> None:
         for constant in rules.constant:
             self._note(native, constant.at, "")
         for rule in rules.field:
@@ -138,13 +138,13 @@ class WrittenFields:
                 inner = native if group.at == HERE else (*native, *_names(group.at))
                 self._add(group, inner, f"{canonical}{_plain(group.to)}/")
 
-    def _note(self, native: Names, at: str, place: str) -> Written:
+    def _note(self, native: Names, at: str, place: str) -> OutboundField:
         names = native
         for step in parse_path(at):
             names = (*names, step.name)
             for test in step.tests:  # what chooses the entry is written with it
-                self._fields.setdefault((*names, *test.names), Written())
-        written = self._fields.setdefault(names, Written())
+                self._fields.setdefault((*names, *test.names), OutboundField())
+        written = self._fields.setdefault(names, OutboundField())
         if place and place not in written.places:
             written.places.append(place)
         return written
@@ -174,6 +174,6 @@ def _paths_to(mapping: MappingFile, wanted: Sequence[str]) -> Iterator[Path]:
                 yield rule.at_paths[0]
 
 
-def _first_text(decoded: Decoded, paths: Sequence[Path]) -> str:
-    found = (first(decoded.fields, path) for path in paths)
+def _first_text(decoded: NativeMessage, paths: Sequence[Path]) -> str:
+    found = (get_first(decoded.fields, path) for path in paths)
     return next((text for text in found if isinstance(text, str) and text), "")

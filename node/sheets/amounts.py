@@ -5,8 +5,8 @@ from decimal import Decimal
 from itertools import permutations
 from typing import Final
 
-from adapters.layout import Column
-from node.mappings.meanings import is_number, numbers
+from adapters.layout import SampleColumn
+from node.mappings.column_guess import is_number, parse_numbers
 from node.sheets.meanings import COMMISSION, NET, PRICE, QUANTITY, TAX
 
 _ORDER: Final = (QUANTITY, PRICE, COMMISSION, TAX, NET)
@@ -14,7 +14,9 @@ _COLUMNS_MAX: Final = 8  # each is tried with each
 _TAX_MAX: Final = Decimal("0.2")  # of the commission
 
 
-def by_net(free: Sequence[Column], found: Mapping[str, Column]) -> dict[str, Column]:
+def infer_amount_columns(
+    free: Sequence[SampleColumn], found: Mapping[str, SampleColumn]
+) -> dict[str, SampleColumn]:
     """Find the quantity, price, commission, tax and net among unassigned columns; empty if uncertain."""
     known = {to: column for to, column in found.items() if to in _ORDER}
     open_ones = [to for to in _ORDER if to not in known]
@@ -23,7 +25,7 @@ def by_net(free: Sequence[Column], found: Mapping[str, Column]) -> dict[str, Col
         return {}
     for chosen in permutations(figures, len(open_ones)):
         every = {**known, **dict(zip(open_ones, chosen, strict=True))}
-        rows = list(zip(*(numbers(every[to]) for to in _ORDER), strict=True))
+        rows = list(zip(*(parse_numbers(every[to]) for to in _ORDER), strict=True))
         if all(_adds_up(*row) for row in rows) and _tells_price(rows):
             return {to: every[to] for to in open_ones}
     return {}

@@ -15,22 +15,22 @@ from canonical.identifiers import Party
 from canonical.message import Cancellation, Message
 from canonical.problems import Problem
 from canonical.submission import Submission
-from node.clients.list_trades import generate_reference
-from node.clients.parsing import Parser, Ready
-from node.clients.refusals import DirectReply
-from node.clients.staff import staff_client, written
-from node.history.versions import Versions, find_versions
-from node.inbound.steps.rewrites import Sent, meaning
-from node.inspection.view import View
-from node.mappings.meanings import ACTION, COUNTERPARTY, EARLIER
-from node.settlement.standing_details import has_book
+from node.clients.direct_replies import DirectReply
+from node.clients.parsing import MessageParser, ParsedSubmission
+from node.clients.staff import build_staff_client, encode_staff_messages
+from node.clients.upload_defaults import generate_reference
+from node.history.versions import SentVersions, find_versions
+from node.inbound.steps.rewrites import RewriteContext, apply_rewrites
+from node.inspection.store_reader import StoreReader
+from node.mappings.column_guess import ACTION, COUNTERPARTY, EARLIER
+from node.settlement.ssi import has_ssis
 from node.sheets.drafts import Draft
 from node.sheets.findings import Finding
 from node.sheets.layout import Layout
 from node.sheets.questions import Question, Scope, options_of
-from node.sheets.summary import TradeSummary, summarise
+from node.sheets.summary import UploadedTrade, summarise
 from node.sheets.unread import AMEND, CANCEL, SKIP
-from node.store.archive_table import entries_archived
+from node.store.archive_table import count_entries
 
 
 class Outcome(StrEnum):
@@ -54,8 +54,8 @@ class PreviewedTrade:
 
     draft: Draft
     outcome: Outcome
-    after: TradeSummary | None = None
-    before: TradeSummary | None = None
+    after: UploadedTrade | None = None
+    before: UploadedTrade | None = None
     messages: tuple[Message, ...] = ()
     question: Question | None = None
 
@@ -63,11 +63,11 @@ class PreviewedTrade:
 class ChangeFinder:
     """Reads drafts as the node will read them, against the store as it is now."""
 
-    def __init__(self, view: View, layout: Layout) -> None:
+    def __init__(self, view: StoreReader, layout: Layout) -> None:
         self._connection, self._layout, self._own = view.connection, layout, layout.known.own
-        contract = view.register.contracts.at(entries_archived(view.connection)).contract
-        self._parser = Parser(layout.known.directory, contract=lambda: contract)
-        self._client = staff_client(self._own.lei, view.register.now)
+        contract = view.register.contracts.at(count_entries(view.connection)).contract
+        self._parser = MessageParser(layout.known.directory, contract=lambda: contract)
+        self._client = build_staff_client(self._own.lei, view.register.now)
 
     def preview(self, draft: Draft) -> PreviewedTrade:
         """Return what sending a draft does. An error that the node would find is added to the draft."""
@@ -95,7 +95,7 @@ class ChangeFinder:
         )
 
     def _replacement(
-        self, trade: PreviewedTrade, own: Versions, earlier: Versions, separate: Versions
+        self, trade: PreviewedTrade, own: SentVersions, earlier: SentVersions, separate: SentVersions
     ) -> PreviewedTrade:
         choices = (Outcome.REPLACE, Outcome.NEW, SKIP) if trade.before else (Outcome.NEW, SKIP)
         topic = "replace" if trade.before else "no_longer_open" if earlier.sent else "nothing_to_correct"
@@ -117,7 +117,7 @@ class ChangeFinder:
         return trade
 
     def _cancellation(
-        self, draft: Draft, own: Versions, earlier: Versions, trade: PreviewedTrade
+        self, draft: Draft, own: SentVersions, earlier: SentVersions, trade: PreviewedTrade
     ) -> PreviewedTrade:
         if any(isinstance(one, Cancellation) for one in own.latest):
             return PreviewedTrade(draft, Outcome.SENT)
@@ -152,15 +152,15 @@ class ChangeFinder:
 
     def _read(
         self, draft: Draft, messages: tuple[Message, ...], *, with_store: bool = False
-    ) -> TradeSummary | None:
+    ) -> UploadedTrade | None:
         """Summarise messages as the node will submit them. with_store: after its look-ups in the store."""
-        raw = written(messages)
+        raw = encode_staff_messages(messages)
         [item] = self._parser.items(self._client, hashlib.sha256(raw).hexdigest(), raw)
         result: object = item
-        if isinstance(item, Ready):
-            books = partial(has_book, self._connection)
-            sent = Sent(self._connection, self._client, item, self._parser, lambda _: False, books)
-            result = meaning(sent) if with_store else item.submission
+        if isinstance(item, ParsedSubmission):
+            books = partial(has_ssis, self._connection)
+            sent = RewriteContext(self._connection, self._client, item, self._parser, lambda _: False, books)
+            result = apply_rewrites(sent) if with_store else item.submission
         if isinstance(result, Submission):
             return self._summarise(result.messages)
         problems = result.answer.problems if isinstance(result, DirectReply) else ()
@@ -169,20 +169,20 @@ class ChangeFinder:
         draft.errors += found or [Finding("not_possible", draft.line)]
         return None
 
-    def _versions(self, draft: Draft, reference: str) -> Versions:
+    def _versions(self, draft: Draft, reference: str) -> SentVersions:
         return find_versions(
             self._connection, self._own.lei, self._own.role, draft.terms[COUNTERPARTY], reference
         )
 
-    def _summarise(self, messages: Sequence[Message]) -> TradeSummary | None:
+    def _summarise(self, messages: Sequence[Message]) -> UploadedTrade | None:
         return summarise(messages, self._own.role)
 
 
-def _separate_reference(draft: Draft, stated: TradeSummary) -> str:
+def _separate_reference(draft: Draft, stated: UploadedTrade) -> str:
     """Return the reference for a trade whose number is taken: the same whenever it is uploaded again."""
     content = canonical_bytes(draft.messages[0].model_copy(update={"remarks": None})).decode()
     return generate_reference({}, f"{stated.reference} {content}")
 
 
-def _identity(trade: TradeSummary) -> tuple[object, ...]:
+def _identity(trade: UploadedTrade) -> tuple[object, ...]:
     return trade.terms.side, trade.terms.instrument.isin, trade.quantity

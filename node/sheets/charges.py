@@ -11,7 +11,7 @@ from canonical.currencies import MINOR_UNITS
 from canonical.message import Role
 from canonical.rules import Rules
 from canonical.trade import Side
-from node.mappings.meanings import CURRENCY
+from node.mappings.column_guess import CURRENCY
 from node.sheets.findings import Finding
 from node.sheets.layout import NO_TAX, PERCENT, TAX_INCLUDED, Layout
 from node.sheets.meanings import (

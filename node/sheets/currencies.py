@@ -6,8 +6,8 @@ from typing import Final
 from adapters.formats.delimited.grid import GridRow
 from canonical.currencies import MINOR_UNITS
 from canonical.problems import shortened
+from node.mappings.column_guess import CURRENCY
 from node.mappings.hints import DOLLAR, PENCE, SEVERAL, find_format_hints, find_hints
-from node.mappings.meanings import CURRENCY
 from node.sheets.findings import Finding
 from node.sheets.layout import Layout
 from node.sheets.meanings import AMOUNTS, PRICE

@@ -6,16 +6,16 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import Any, Final, cast
 
-from adapters.mapping.free_text import readable
-from adapters.mapping.layout_faults import faults_of
+from adapters.mapping.canonical_errors import validate_document
+from adapters.mapping.free_text import sanitize_remark
 from adapters.mapping.paths import Tree
 from canonical.amounts import total
 from canonical.message import CLASSES, Kind, Message, Role
 from canonical.problems import Problem
 from canonical.rules import Rules
-from node.clients.defaults import Completion
-from node.clients.list_trades import generate_reference
-from node.mappings.meanings import ACTION, COUNTERPARTY, CURRENCY, SECURITY
+from node.clients.defaults import DefaultsFiller
+from node.clients.upload_defaults import generate_reference
+from node.mappings.column_guess import ACTION, COUNTERPARTY, CURRENCY, SECURITY
 from node.sheets.charges import Figures, check_amounts, sends_amounts
 from node.sheets.findings import Finding
 from node.sheets.layout import Layout
@@ -191,9 +191,9 @@ def _complete(layout: Layout, draft: Draft, seen: Counter[str]) -> None:
     if quantity is None:
         return
     document = _document(layout, draft, quantity)
-    rules = layout.known.directory.rules_of(document) or Rules()
+    rules = layout.known.directory.find_rules(document) or Rules()
     _add_shares(layout, draft, document, rules)
-    Completion(layout.known.directory)(document)
+    DefaultsFiller(layout.known.directory)(document)
     if not draft.reference:
         name = generate_reference(document)
         seen[name] += 1
@@ -242,7 +242,7 @@ def _document(layout: Layout, draft: Draft, quantity: Decimal) -> Tree:
     }
     if ORDER in terms:
         document["links"] = [{"kind": "client_order", "value": terms[ORDER]}]
-    if remarks := readable(" ".join(dict.fromkeys(row.values[REMARKS] for row in draft.rows))):
+    if remarks := sanitize_remark(" ".join(dict.fromkeys(row.values[REMARKS] for row in draft.rows))):
         document["remarks"] = remarks
     return document
 
@@ -272,7 +272,7 @@ def _validate(layout: Layout, draft: Draft, document: Tree) -> tuple[Message, ..
     messages, problems = list[Message](), dict[tuple[str, str], Problem]()
     for kind in _KINDS[layout.known.own.role][: 1 + ("funds" in document)]:
         own = {name: value for name, value in document.items() if name in CLASSES[kind].model_fields}
-        faults = list(faults_of(kind, own))
+        faults = list(validate_document(kind, own))
         for place, rule, text in faults:
             path = place.replace("/", ".")
             problems[path.replace("funds.", "allocations."), text] = Problem(

@@ -10,10 +10,10 @@ from typing import Final
 
 from canonical.message import Role
 from canonical.problems import shortened
-from node.mappings.hints import Hints, find_format_hints, find_hints, is_status_name
-from node.mappings.meanings import SECURITY, examples, is_date
+from node.mappings.column_guess import SECURITY, format_examples, is_date
+from node.mappings.hints import FigureHints, find_format_hints, find_hints, is_status_name
 from node.sheets.findings import Finding
-from node.sheets.known import KnownNames
+from node.sheets.master_data import MasterDataLookup
 from node.sheets.meanings import (
     ACCOUNT,
     BLOCK_QUANTITY,
@@ -56,7 +56,9 @@ _FUND_OPTIONS_MAX: Final = 200  # beyond that, a fund's column has to be named b
 class Layout:
     """Answers how the cells of a table are read, and asks the person where the file leaves doubt."""
 
-    def __init__(self, table: Table, known: KnownNames, form: Questionnaire, uploaded: date | None) -> None:
+    def __init__(
+        self, table: Table, known: MasterDataLookup, form: Questionnaire, uploaded: date | None
+    ) -> None:
         self.table, self.known, self.form, self.uploaded = table, known, form, uploaded
         sheet = Note(0, table.grid.sheet)
         self.notes = (*read_notes(table.notes), *([sheet] if sheet.states_terms else []))
@@ -165,7 +167,7 @@ class Layout:
         doubtful = sorted(telling, key=lambda text: telling[text].count(None))
         proposed = best if most > second and best not in unlikely else ""
         question = Question(
-            topic, "", options_of(topic, *readers), Scope.LAYOUT, proposed, examples(doubtful)
+            topic, "", options_of(topic, *readers), Scope.LAYOUT, proposed, format_examples(doubtful)
         )
         saved = self.form.known_answer(question)
         is_plain = proposed == POINT and all(one[1] is None for one in telling.values())
@@ -173,16 +175,16 @@ class Layout:
             return POINT
         return self.form.ask(question, is_contradicted=scores[saved] < most or saved in unlikely)
 
-    def hints(self, index: int) -> Hints:
+    def hints(self, index: int) -> FigureHints:
         """Return the currency and units that a column's header states."""
         return self._hints[index]
 
     @cached_property
-    def _hints(self) -> list[Hints]:
+    def _hints(self) -> list[FigureHints]:
         headers = ((*names[:1], *(f"({name})" for name in names[1:])) for names in self.table.names)
         return [find_hints(" ".join(names)) for names in headers]
 
-    def _statements(self, index: int) -> Iterator[tuple[str, Hints]]:
+    def _statements(self, index: int) -> Iterator[tuple[str, FigureHints]]:
         """Yield what may apply to a column, the nearest first: header, cell formats, then the titles."""
         yield " ".join(self.table.names[index]), self.hints(index)
         formats = dict.fromkeys(row.cells[index].number_format for row in self.table.trade_rows)

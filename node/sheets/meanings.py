@@ -1,9 +1,9 @@
-"""The meanings that a column of an upload can have. Most are the names of node.mappings.names."""
+"""The meanings that a column of an upload can have. Most are the names of node.mappings.column_names."""
 
 import re
 from typing import Final
 
-from node.mappings.meanings import ACTION, BUY, COUNTERPARTY, CURRENCY, EARLIER, FUND, SECURITY, SELL
+from node.mappings.column_guess import ACTION, BUY, COUNTERPARTY, CURRENCY, EARLIER, FUND, SECURITY, SELL
 
 IGNORED: Final = "ignored"
 REFERENCE: Final = "reference"

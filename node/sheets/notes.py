@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import Final
 
 from adapters.formats.delimited.grid import GridRow
-from node.mappings.hints import Hints, find_cancel_word, find_hints
+from node.mappings.hints import FigureHints, find_cancel_word, find_hints
 from node.sheets.meanings import SETTLEMENT_DATE, TRADE_DATE
 from node.sheets.table import texts_of
 
@@ -65,7 +65,7 @@ class Note:
     text: str
 
     @cached_property
-    def hints(self) -> Hints:
+    def hints(self) -> FigureHints:
         """The currency and units that it states."""
         return find_hints(self.text)
 
@@ -124,7 +124,7 @@ class Note:
     def states_terms(self) -> bool:
         """Whether it states anything that would change the trades."""
         dates = self.dates(TRADE_DATE) or self.dates(SETTLEMENT_DATE) or self.other_dates
-        return bool(self.hints != Hints() or dates or self.firms or self.side or self.cancel_word)
+        return bool(self.hints != FigureHints() or dates or self.firms or self.side or self.cancel_word)
 
 
 def read_notes(rows: Sequence[GridRow]) -> Iterator[Note]:

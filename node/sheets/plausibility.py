@@ -13,7 +13,7 @@ from canonical.market import market_for
 from canonical.message import Role
 from node.network.network_file import Network
 from node.sheets.findings import Finding
-from node.sheets.summary import TradeSummary
+from node.sheets.summary import UploadedTrade
 from node.trade_index.trades import IndexedTrade
 
 RECENT_DAYS: Final = 30
@@ -35,7 +35,7 @@ def collect_trades(trades: Iterable[IndexedTrade], role: Role) -> RecentTrades:
     return found
 
 
-def find_duplicate(trade: TradeSummary, recent: RecentTrades) -> Iterator[Finding]:
+def find_duplicate(trade: UploadedTrade, recent: RecentTrades) -> Iterator[Finding]:
     """Warn if a new trade has the day, counterparty, security, side and quantity of one that was sent."""
     terms = trade.terms
     for one in recent.get(terms.instrument.isin or "", ()):
@@ -46,7 +46,7 @@ def find_duplicate(trade: TradeSummary, recent: RecentTrades) -> Iterator[Findin
 
 
 def find_warnings(
-    trade: TradeSummary, network: Network, own: str, recent: RecentTrades, today: date
+    trade: UploadedTrade, network: Network, own: str, recent: RecentTrades, today: date
 ) -> Iterator[Finding]:
     """Yield a warning for a fraction of a share, a day that is no business day, and an unusual price."""
     quantities = (trade.quantity, *(fund.quantity for fund in trade.funds))
@@ -64,7 +64,7 @@ def find_warnings(
     yield from _compare_price(trade.price, [(one.price, one.currency or "") for one in latest if one.price])
 
 
-def _calendar_of(trade: TradeSummary, network: Network, own: str) -> Calendar | None:
+def _calendar_of(trade: UploadedTrade, network: Network, own: str) -> Calendar | None:
     market = market_for(network.markets, trade.terms.instrument.isin or "", trade.terms.trade_date)
     rules = network.rules.get((own, trade.counterparty)) or network.rules[trade.counterparty, own]
     return calendar_named(network.calendars, market.calendar if market else rules.settlement.calendar)

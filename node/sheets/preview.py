@@ -14,18 +14,18 @@ from typing import NamedTuple
 from zipfile import BadZipFile, ZipFile
 
 from adapters.formats.delimited.grid import read_grid
-from adapters.formats.delimited.rows import FileRefusedError
+from adapters.formats.delimited.rows import FileRejectedError
 from canonical.encoding import canonical_bytes
 from canonical.problems import Problem
-from node.clients.sent_sheet import SheetHead, SheetTrade, packed
-from node.clients.staff import written
-from node.inspection.view import View
+from node.clients.staff import encode_staff_messages
+from node.clients.stored_upload import StoredUploadTrade, UploadHeader, pack_upload
+from node.inspection.store_reader import StoreReader
 from node.sheets.changes import ChangeFinder, Outcome, PreviewedTrade
 from node.sheets.drafts import build_drafts
 from node.sheets.findings import Finding
-from node.sheets.known import KnownNames
 from node.sheets.layout import PERCENT, Layout
 from node.sheets.limits import BYTES_MAX, ROWS_MAX, UNPACKED_BYTES_MAX
+from node.sheets.master_data import MasterDataLookup
 from node.sheets.meanings import PRICE
 from node.sheets.questions import Question, Questionnaire, Scope
 from node.sheets.rows import RowReader
@@ -105,10 +105,13 @@ class Preview:
         assert self.layout is not None
         in_percent = self.layout.unit(self.layout.columns[PRICE][0]) == PERCENT
         trades = [
-            SheetTrade(messages=written(one.messages).decode(), in_percent=in_percent) for one in self.sending
+            StoredUploadTrade(messages=encode_staff_messages(one.messages).decode(), in_percent=in_percent)
+            for one in self.sending
         ]
-        head = SheetHead(name=self.upload.name, told=dict(sorted(self.form.answers.items())), trades=trades)
-        return packed(head, self.upload.file)
+        head = UploadHeader(
+            name=self.upload.name, told=dict(sorted(self.form.answers.items())), trades=trades
+        )
+        return pack_upload(head, self.upload.file)
 
     @property
     def layout_id(self) -> str:
@@ -128,14 +131,14 @@ class Preview:
 
 
 def preview_upload(
-    view: View,
+    view: StoreReader,
     institution: str,
     upload: Upload,
     answers: Mapping[str, str],
     layouts: LayoutFolder | None = None,
 ) -> Preview:
     """Read an upload. answers: those given for this file. layouts: where the firm's saved answers are."""
-    known = KnownNames(view.register.now, institution)
+    known = MasterDataLookup(view.register.now, institution)
     table = _read_table(upload.file, known)
     if not isinstance(table, Table):
         return Preview(upload, table)
@@ -156,14 +159,14 @@ def preview_upload(
     return replace(preview, errors=(*errors, *_find_clashes(trades)), trades=trades, skipped=skipped)
 
 
-def _read_table(file: bytes, known: KnownNames) -> Table | tuple[Finding, ...]:
+def _read_table(file: bytes, known: MasterDataLookup) -> Table | tuple[Finding, ...]:
     if len(file) > BYTES_MAX:
         return (Finding("too_large", values={"size": len(file), "limit": BYTES_MAX}),)
     if (size := _unpacked_size(file)) > UNPACKED_BYTES_MAX:
         return (Finding("too_large_unpacked", values={"size": size, "limit": UNPACKED_BYTES_MAX}),)
     try:
         grid = read_grid(file, bytes_max=BYTES_MAX, rows_max=ROWS_MAX + _OTHER_ROWS_MAX)
-    except FileRefusedError as refused:
+    except FileRejectedError as refused:
         return tuple(map(_file_error, refused.problems))
     table = find_table(grid, known.fund)
     if table is None:

@@ -5,12 +5,12 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from adapters.layout import Column
+from adapters.layout import SampleColumn
 from canonical.message import Role
+from node.mappings.column_guess import ACTION, COUNTERPARTY, FITS, SECURITY, guess_columns, normalize_name
 from node.mappings.hints import find_hints, strip_hints
-from node.mappings.meanings import ACTION, COUNTERPARTY, FITS, SECURITY, guessed, plain
-from node.sheets.amounts import by_net
-from node.sheets.known import KnownNames
+from node.sheets.amounts import infer_amount_columns
+from node.sheets.master_data import MasterDataLookup
 from node.sheets.meanings import (
     ACCOUNT,
     BLOCK_QUANTITY,
@@ -54,14 +54,14 @@ _RATE: Final = re.compile(r"rate|率", re.IGNORECASE)
 _COUNTER_SLACK: Final = 50  # by which the row numbers of a file may exceed its rows
 
 
-def propose_meanings(columns: Sequence[TableColumn], known: KnownNames) -> dict[int, str]:
+def propose_meanings(columns: Sequence[TableColumn], known: MasterDataLookup) -> dict[int, str]:
     """Return a meaning for each column, by its index; an empty one where the person has to choose."""
-    named = [Column(str(one.index), _best_name(one), _with_points(one.values)) for one in columns]
+    named = [SampleColumn(str(one.index), _best_name(one), _with_points(one.values)) for one in columns]
     found = dict(_by_own_names(named, known))
     rest = [one for one in named if one.place not in found]
     by_name = {
         guess.column.place: _meaning(guess.to, known)
-        for guess in guessed([replace(one, values=()) for one in rest])
+        for guess in guess_columns([replace(one, values=()) for one in rest])
         if guess.is_sure
     }
     found |= dict(_by_master_data(rest, by_name, known))
@@ -88,7 +88,7 @@ def _best_name(column: TableColumn) -> str:
     known = (
         name
         for name in names
-        if _own_meaning(name) or any(g.is_sure for g in guessed([Column("", name, ())]))
+        if _own_meaning(name) or any(g.is_sure for g in guess_columns([SampleColumn("", name, ())]))
     )
     return next(known, column.names[-1])
 
@@ -103,36 +103,36 @@ def _with_points(values: Sequence[str]) -> tuple[str, ...]:
 
 
 def _own_meaning(name: str) -> str:
-    bare = plain(strip_hints(name))
+    bare = normalize_name(strip_hints(name))
     return next((meaning for meaning, names in _NAMES.items() if bare in names.split()), "")
 
 
-def _by_own_names(columns: Sequence[Column], known: KnownNames) -> Iterator[tuple[str, str]]:
+def _by_own_names(columns: Sequence[SampleColumn], known: MasterDataLookup) -> Iterator[tuple[str, str]]:
     """Recognise columns that only uploads have: one for each fund, and those that are cross-checked."""
     funds = {one.place: code for one in columns if (code := _fund_named(one, known))}
     yield from ((place, QUANTITY_OF + code) for place, code in funds.items())
     for column in columns:
         meaning = _own_meaning(column.name)
-        if funds and plain(column.name) in _TOTAL_NAMES:
+        if funds and normalize_name(column.name) in _TOTAL_NAMES:
             meaning = BLOCK_QUANTITY
         if meaning and _fits(column, meaning) and column.place not in funds:
             yield column.place, meaning
 
 
-def _fund_named(column: Column, known: KnownNames) -> str:
+def _fund_named(column: SampleColumn, known: MasterDataLookup) -> str:
     if known.own.role is not Role.INVESTOR or not _mostly(column, looks_numeric):
         return ""
     return next(filter(None, map(known.own_fund, (column.name, *re.split(r"[\s()（）]", column.name)))), "")
 
 
-def _meaning(guess: str, known: KnownNames) -> str:
+def _meaning(guess: str, known: MasterDataLookup) -> str:
     """Translate a meaning of node.mappings. The firm's own role is no counterparty."""
     meaning = {known.other.value: COUNTERPARTY, _ISIN: SECURITY}.get(guess, guess)
     return meaning if meaning in MEANINGS else IGNORED
 
 
 def _by_master_data(
-    columns: Sequence[Column], by_name: dict[str, str], known: KnownNames
+    columns: Sequence[SampleColumn], by_name: dict[str, str], known: MasterDataLookup
 ) -> Iterator[tuple[str, str]]:
     """Recognise columns whose values are sides, or known funds, counterparties or securities."""
     tests: dict[str, Callable[[str], object]] = {
@@ -152,27 +152,30 @@ def _by_master_data(
 
 
 def _by_values(
-    free: Sequence[Column], every: Sequence[Column], found: dict[str, str], known: KnownNames
+    free: Sequence[SampleColumn],
+    every: Sequence[SampleColumn],
+    found: dict[str, str],
+    known: MasterDataLookup,
 ) -> Iterator[tuple[str, str]]:
     """Guess the remaining columns by similar names, by their values, and by how the amounts add up."""
     free = [one for one in free if one.place not in found]
     taken = {found[one.place]: one for one in every if one.place in found}
-    for guess in guessed([*(one for one in taken.values() if one.name), *free]):
+    for guess in guess_columns([*(one for one in taken.values() if one.name), *free]):
         meaning = _meaning(guess.to, known)
         is_open = guess.column in free and meaning not in (*taken, ACTION, REFERENCE, IGNORED)
         rivals = [one for one in free if meaning == PRICE and _is_like_price(one)]
         if is_open and len(rivals) <= 1 and _fits(guess.column, meaning):
             taken[meaning] = guess.column
             yield guess.column.place, meaning
-    summed = by_net([one for one in free if one not in taken.values()], taken)
+    summed = infer_amount_columns([one for one in free if one not in taken.values()], taken)
     yield from ((column.place, meaning) for meaning, column in summed.items())
 
 
-def _is_like_price(column: Column) -> bool:
-    return any(guess.to == PRICE for guess in guessed([column]))
+def _is_like_price(column: SampleColumn) -> bool:
+    return any(guess.to == PRICE for guess in guess_columns([column]))
 
 
-def _fits(column: Column, meaning: str) -> bool:
+def _fits(column: SampleColumn, meaning: str) -> bool:
     """Tell whether the values allow a meaning. Odd cells are marked later, so most of them are enough."""
     if meaning == REFERENCE:
         return not _is_row_counter(column)
@@ -187,14 +190,14 @@ def _fits(column: Column, meaning: str) -> bool:
     return not is_numeric(meaning) or len(column.values) == 1 or _mostly(column, looks_numeric)
 
 
-def _is_row_counter(column: Column) -> bool:
+def _is_row_counter(column: SampleColumn) -> bool:
     """Tell whether a column counts 1, 2, 3. The next file has the same numbers for other trades."""
     limit = len(column.values) + _COUNTER_SLACK
     numbers = [read_number_text(value, POINT) for value in column.values if value]
     return all(number is not None and number.value <= limit for number in numbers)
 
 
-def _mostly(column: Column, test: Callable[[str], object]) -> bool:
+def _mostly(column: SampleColumn, test: Callable[[str], object]) -> bool:
     values = set(filter(None, column.values))
     return 2 * sum(bool(test(value)) for value in values) >= len(values) > 0
 
@@ -211,7 +214,7 @@ def _settle_quantities(found: dict[str, str]) -> None:
     found.update({place: new for place, meaning in found.items() if meaning == old})
 
 
-def _may_matter(column: Column, *, has_fund_columns: bool) -> bool:
+def _may_matter(column: SampleColumn, *, has_fund_columns: bool) -> bool:
     """Tell whether an unknown column could hold money or a fund's quantity, so that nothing is proposed."""
     if not _mostly(column, looks_numeric) or (_is_row_counter(column) and not _MONEY.search(column.name)):
         return False

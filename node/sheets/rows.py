@@ -6,16 +6,16 @@ from functools import cached_property
 from typing import Any, Final
 
 from adapters.formats.delimited.grid import GridCell, GridRow
-from adapters.layout import Column
-from adapters.mapping.typed import market_code, standard_code
+from adapters.layout import SampleColumn
+from adapters.mapping.human_input import normalize_code, parse_market_code
 from canonical.problems import shortened
-from node.mappings.actions import actions_in
+from node.mappings.action_codes import infer_action_codes
+from node.mappings.column_guess import ACTION, COUNTERPARTY, CURRENCY, EARLIER, SECURITY
 from node.mappings.hints import find_cancel_word, find_format_hints, is_ordinary_status
-from node.mappings.meanings import ACTION, COUNTERPARTY, CURRENCY, EARLIER, SECURITY
 from node.sheets.currencies import currency_of
 from node.sheets.findings import Finding
-from node.sheets.known import NameCheck
 from node.sheets.layout import Layout
+from node.sheets.master_data import NameCheck
 from node.sheets.meanings import (
     ACCOUNT,
     ALLOCATION_ID,
@@ -120,7 +120,10 @@ class RowReader:
             ACTION: ("bad_action", self._read_action),
             COUNTERPARTY: ("unknown_counterparty", self._terms.read_counterparty),
             ACCOUNT: ("unknown_fund", self._known.fund),
-            VENUE: ("unknown_venue", lambda text: _VENUES.get(text) or market_code(standard_code(text))),
+            VENUE: (
+                "unknown_venue",
+                lambda text: _VENUES.get(text) or parse_market_code(normalize_code(text)),
+            ),
         }
 
     def _read_number(self, row: Row, index: int, meaning: str) -> Decimal | None:
@@ -163,7 +166,7 @@ class RowReader:
     @cached_property
     def _action_codes(self) -> Any:
         [column] = (one for one in self._layout.table.columns if one.index == self._layout.column(ACTION))
-        return actions_in(Column("", column.name, column.values))
+        return infer_action_codes(SampleColumn("", column.name, column.values))
 
     def _read_security(self, row: Row) -> None:
         """Identify the security by the first code, and check every other code and name against it."""

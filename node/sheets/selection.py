@@ -7,8 +7,8 @@ from typing import Final
 
 from adapters.formats.delimited.grid import GridCell, GridRow
 from canonical.problems import shortened
+from node.mappings.column_guess import ACTION, SECURITY
 from node.mappings.hints import find_cancel_word, find_status_word
-from node.mappings.meanings import ACTION, SECURITY
 from node.sheets.findings import Finding
 from node.sheets.layout import Layout
 from node.sheets.meanings import (

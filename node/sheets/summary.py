@@ -29,7 +29,7 @@ class FundSummary:
 
 
 @dataclass(frozen=True, slots=True)
-class TradeSummary:
+class UploadedTrade:
     """A trade as its messages state it. Two summaries are equal if only their references differ."""
 
     reference: str = field(compare=False)
@@ -65,7 +65,7 @@ class Total:
     net: Decimal | None
 
 
-def summarise(messages: Sequence[Message], role: Role) -> TradeSummary | None:
+def summarise(messages: Sequence[Message], role: Role) -> UploadedTrade | None:
     """Summarise what one side says of a trade; None where the messages state no trade."""
     stating = [message for message in messages if hasattr(message, "terms")]
     if not stating:
@@ -77,7 +77,7 @@ def summarise(messages: Sequence[Message], role: Role) -> TradeSummary | None:
     block = getattr(first, "block", None)
     price = block.price if block is not None else parts[0].price
     assert price is not None  # only a confirmation of single funds has no block
-    return TradeSummary(
+    return UploadedTrade(
         reference=first.reference,
         counterparty=(first.investor if role is Role.BROKER else first.broker).lei or "",
         terms=getattr(first, "terms"),  # noqa: B009 - only some kinds of message have terms
@@ -104,10 +104,10 @@ def _summarise_fund(part: Allocation | FundFigures) -> FundSummary:
     )
 
 
-def sum_by_side(trades: Iterable[TradeSummary]) -> tuple[Total, ...]:
+def sum_by_side(trades: Iterable[UploadedTrade]) -> tuple[Total, ...]:
     """Return the totals by side and currency."""
 
-    def key(trade: TradeSummary) -> tuple[Side, str]:
+    def key(trade: UploadedTrade) -> tuple[Side, str]:
         return trade.terms.side, trade.price.currency
 
     found = []

@@ -11,8 +11,8 @@ from string import ascii_uppercase
 from typing import Final
 
 from adapters.formats.delimited.grid import Grid, GridCell, GridRow
-from adapters.layout import Column
-from node.mappings.meanings import guessed, is_date
+from adapters.layout import SampleColumn
+from node.mappings.column_guess import guess_columns, is_date
 from node.sheets.values import is_blank, looks_numeric
 
 _HEADER_ROWS_MAX: Final = 50  # rows that are searched for the header
@@ -161,8 +161,8 @@ def _find_header(rows: Sequence[GridRow], is_fund: Callable[[str], object]) -> t
 
 
 def _count_names(row: GridRow) -> int:
-    columns = [Column(str(index), text, ()) for index, text in enumerate(texts_of(row))]
-    return sum(guess.is_sure for guess in guessed(columns))
+    columns = [SampleColumn(str(index), text, ()) for index, text in enumerate(texts_of(row))]
+    return sum(guess.is_sure for guess in guess_columns(columns))
 
 
 def _is_text(row: GridRow, is_fund: Callable[[str], object]) -> bool:

@@ -5,10 +5,10 @@ from io import BytesIO
 from typing import Any, Final
 
 from canonical.message import Role
-from node.mappings.meanings import COUNTERPARTY, CURRENCY, SECURITY
+from node.mappings.column_guess import COUNTERPARTY, CURRENCY, SECURITY
 from node.network.network_file import Network
-from node.sheets.known import KnownNames
 from node.sheets.limits import ROWS_MAX
+from node.sheets.master_data import MasterDataLookup
 from node.sheets.meanings import (
     ACCOUNT,
     COMMISSION,
@@ -64,7 +64,7 @@ def write_template(network: Network, institution: str, say: Callable[[str], str]
 
 
 def _list_choices(network: Network, institution: str, say: Callable[[str], str]) -> dict[str, Sequence[str]]:
-    known = KnownNames(network, institution)
+    known = MasterDataLookup(network, institution)
     investors = {one.lei for one in known.partners} if known.own.role is Role.BROKER else {institution}
     return {
         COUNTERPARTY: [one.name for one in known.partners],

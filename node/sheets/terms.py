@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from canonical.message import Role
 from canonical.problems import shortened
-from node.mappings.meanings import COUNTERPARTY
+from node.mappings.column_guess import COUNTERPARTY
 from node.sheets.findings import Finding
 from node.sheets.layout import Layout
 from node.sheets.meanings import ACCOUNT, SETTLEMENT_DATE, SIDE, TRADE_DATE

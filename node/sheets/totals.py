@@ -13,7 +13,7 @@ from node.sheets.layout import Layout
 from node.sheets.meanings import AMOUNTS, BLOCK_QUANTITY, PRICE, SIDE, is_numeric
 from node.sheets.notes import read_notes
 from node.sheets.selection import Selection
-from node.sheets.summary import TradeSummary, summarise
+from node.sheets.summary import UploadedTrade, summarise
 from node.sheets.table import RowKind
 from node.sheets.values import COMMA, POINT, read_number, read_number_text
 
@@ -95,7 +95,7 @@ def _check_stated_totals(layout: Layout, drafts: Sequence[Draft]) -> Iterator[Fi
             yield Finding("stated_total_differs", line, values={"stated": text})
 
 
-def _sums_of(draft: Draft, trade: TradeSummary) -> dict[str, Decimal]:
+def _sums_of(draft: Draft, trade: UploadedTrade) -> dict[str, Decimal]:
     """Return a trade's quantity and amounts, both as its rows state them and as they are sent."""
     stated = {name: total(abs(row.values.get(name, _ZERO)) for row in draft.rows) for name in AMOUNTS}
     tax = total(fund.consumption_tax or _ZERO for fund in trade.funds)

@@ -12,10 +12,10 @@ from typing import Any, Final
 from zipfile import BadZipFile, ZipFile
 
 from adapters.formats.delimited.grid import GridRow
-from adapters.xml_file import parsed
+from adapters.xml_file import parse_xml
 from canonical.problems import Problem, shortened
-from node.mappings.hints import Hints, find_hints, find_status_word, is_ordinary_status
-from node.mappings.meanings import CURRENCY
+from node.mappings.column_guess import CURRENCY
+from node.mappings.hints import FigureHints, find_hints, find_status_word, is_ordinary_status
 from node.sheets.findings import Finding
 from node.sheets.layout import Layout
 from node.sheets.meanings import IGNORED, REMARKS, SIDE, SIDES
@@ -43,12 +43,12 @@ def ask_about_status(layout: Layout, row: GridRow) -> str:
 def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) -> Iterator[Finding]:
     """Ask about unread cells that state a unit, tax, another currency or the other side."""
     for index, name, text in _unread_cells(layout, row):
-        hints = Hints() if looks_numeric(text) else find_hints(text)
+        hints = FigureHints() if looks_numeric(text) else find_hints(text)
         if hints.currency == values.get(CURRENCY, hints.currency):
             hints = replace(hints, currency="")
         side = SIDES.get(text.upper(), "")
         is_other_side = bool(side) and values.get(SIDE, side) != side
-        if hints != Hints() or is_other_side or _PER_SHARE.search(text):
+        if hints != FigureHints() or is_other_side or _PER_SHARE.search(text):
             options = options_of("unread", "irrelevant", "matters")
             question = Question("unread", f"{name}: {shortened(text)}", options)
             if layout.form.ask(question) == "matters":
@@ -75,7 +75,7 @@ def _read_comments(file: bytes) -> Iterator[tuple[str, str]]:
             parts = [archive.read(name) for name in archive.namelist() if _COMMENTS.fullmatch(name)]
     except BadZipFile:  # a text file
         return
-    for root in map(parsed, parts):
+    for root in map(parse_xml, parts):
         if isinstance(root, Problem):
             yield "?", ""
             continue

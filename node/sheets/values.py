@@ -8,7 +8,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from adapters.formats.delimited.grid import GridCell
-from adapters.mapping.typed import day_in_order, day_of, is_dash, plain_number
+from adapters.mapping.human_input import is_dash, normalize_number, parse_ordered_date, parse_typed_date
 from canonical.amounts import DIGITS_MAX
 from node.mappings.hints import find_hints
 
@@ -56,7 +56,7 @@ def read_number_text(text: str, mark: str) -> Number | None:
     is_percent = digits.endswith("%")
     digits = _SPACED.sub(lambda groups: groups[0].replace(" ", ""), digits.removesuffix("%"))
     digits = digits.translate(_SWAPPED) if mark == COMMA else digits
-    plain = plain_number(digits)
+    plain = normalize_number(digits)
     if _BROKEN.search(digits) or not _PLAIN.fullmatch(plain) or len(plain) > DIGITS_MAX + 2:
         return None
     value = Decimal(plain)
@@ -82,10 +82,10 @@ def read_date(text: str, order: str, uploaded: date | None) -> date | None:
         return near
     try:
         if order in (MONTH_FIRST, DAY_FIRST):
-            return day_in_order(plain, "day" if order == DAY_FIRST else "month")
+            return parse_ordered_date(plain, "day" if order == DAY_FIRST else "month")
         if order == YEAR_FIRST and (found := _TWO_DIGITS.fullmatch(plain)):
             return date(2000 + int(found[1]), int(found[2]), int(found[3]))
-        day = day_of(plain)
+        day = parse_typed_date(plain)
     except ValueError:
         return None
     is_year_last = order == YEAR_FIRST and re.match(r"\d{1,2}[/.\-]\d{1,2}[/.\-]\d{4}", plain)

@@ -19,7 +19,7 @@ _ATTESTED = (
 )
 
 
-class Certainty(StrEnum):
+class DecisionFinality(StrEnum):
     """The attestation state of a matching decision."""
 
     FINAL = "final"
@@ -28,20 +28,20 @@ class Certainty(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Finality:
+class FinalitySnapshot:
     """The positions of non-final decisions. open: attestations are missing. disputed: they conflict."""
 
     open: frozenset[int]
     disputed: frozenset[int]
 
-    def of(self, position: int) -> Certainty:
+    def of(self, position: int) -> DecisionFinality:
         """Return the attestation state of the decision at a position."""
         if position in self.disputed:
-            return Certainty.DISPUTED
-        return Certainty.OPEN if position in self.open else Certainty.FINAL
+            return DecisionFinality.DISPUTED
+        return DecisionFinality.OPEN if position in self.open else DecisionFinality.FINAL
 
 
-def finality_at(connection: sqlite3.Connection, position: int) -> Finality:
+def read_finality(connection: sqlite3.Connection, position: int) -> FinalitySnapshot:
     """Read which decisions were open or disputed as of a ledger position, inclusive."""
     waiting, disputed = set[int](), set[int]()
     with closing(connection.execute(_ATTESTED, {"position": position})) as rows:
@@ -51,4 +51,4 @@ def finality_at(connection: sqlite3.Connection, position: int) -> Finality:
                 disputed.add(at)
             elif len({lei for _, sides in said for lei in sides.split()}) < BOTH_SIDES:
                 waiting.add(at)
-    return Finality(frozenset(waiting), frozenset(disputed))
+    return FinalitySnapshot(frozenset(waiting), frozenset(disputed))

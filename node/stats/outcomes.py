@@ -16,7 +16,7 @@ class _Part(BaseModel):
     model_config = ConfigDict(extra="ignore")
 
 
-class Word(_Part):
+class SourceOutline(_Part):
     """The author, kind and reference of a message that an outcome is based on."""
 
     author: Role
@@ -24,35 +24,35 @@ class Word(_Part):
     reference: str
 
 
-class Unlike(_Part):
+class DifferenceOutline(_Part):
     """A field in which the two sides differ. within: the difference is within tolerance."""
 
     field: str
     within: bool = False
 
 
-class Account(_Part):
+class AccountOutline(_Part):
     """A fund's account code and its scheme."""
 
     code: str
     scheme: str
 
 
-class Block(_Part):
+class BlockOutline(_Part):
     """The status, differences and source messages of a trade's block."""
 
     status: Status
-    differences: tuple[Unlike, ...] = ()
-    sources: tuple[Word, ...] = ()
+    differences: tuple[DifferenceOutline, ...] = ()
+    sources: tuple[SourceOutline, ...] = ()
 
 
-class Fund(_Part):
+class FundOutline(_Part):
     """The status, differences and source messages of one fund's allocation."""
 
-    account: Account
+    account: AccountOutline
     status: Status
-    differences: tuple[Unlike, ...] = ()
-    sources: tuple[Word, ...] = ()
+    differences: tuple[DifferenceOutline, ...] = ()
+    sources: tuple[SourceOutline, ...] = ()
 
 
 class Instrument(_Part):
@@ -68,7 +68,7 @@ class Terms(_Part):
     instrument: Instrument
 
 
-class Diagnosed(_Part):
+class CauseOutline(_Part):
     """One diagnosed cause of a mismatch. parts_at: the calculation step at which the sides diverge."""
 
     field: str
@@ -79,39 +79,39 @@ class Diagnosed(_Part):
 class Diagnosis(_Part):
     """The diagnosed causes of a trade's mismatches."""
 
-    causes: tuple[Diagnosed, ...]
+    causes: tuple[CauseOutline, ...]
 
 
-class Calculated(_Part):
+class CalculationMarker(_Part):
     """A marker that a result includes a shared calculation; its content is not parsed."""
 
 
-class Told(ResultHeader):
+class ResultOutline(ResultHeader):
     """The fields of a matching result that statistics need."""
 
     broker: str
     investor: str
     terms: Terms
-    block: Block
-    funds: tuple[Fund, ...] = ()
+    block: BlockOutline
+    funds: tuple[FundOutline, ...] = ()
     cancelled_by: Role | None = None
-    calculation: Calculated | None = None
+    calculation: CalculationMarker | None = None
     diagnosis: Diagnosis | None = None
 
-    def words(self) -> Iterator[Word]:
+    def all_sources(self) -> Iterator[SourceOutline]:
         """Yield the source messages of the block and of all funds."""
         yield from self.block.sources
         for fund in self.funds:
             yield from fund.sources
 
 
-class Broken(_Part):
+class ProblemOutline(_Part):
     """The validation rule that a rejected message broke."""
 
     rule: Rule
 
 
-class Answered(_Part):
+class AnswerOutline(_Part):
     """The fields of a receipt or rejection that statistics need. to: the sender's side, if any."""
 
     contract: str
@@ -119,13 +119,13 @@ class Answered(_Part):
     broker: str
     investor: str
     to: Role | None = None
-    sources: tuple[Word, ...]
+    sources: tuple[SourceOutline, ...]
     trade_date: datetime.date | None = None
-    problems: tuple[Broken, ...] = ()
+    problems: tuple[ProblemOutline, ...] = ()
 
 
-TOLD: TypeAdapter[Told] = TypeAdapter(Told)
-ANSWERED: TypeAdapter[Answered] = TypeAdapter(Answered)
+RESULT_OUTLINE: TypeAdapter[ResultOutline] = TypeAdapter(ResultOutline)
+ANSWER_OUTLINE: TypeAdapter[AnswerOutline] = TypeAdapter(AnswerOutline)
 
 
 class Cause(NamedTuple):
@@ -136,7 +136,7 @@ class Cause(NamedTuple):
     parts_at: str = ""
 
 
-def cause_of(result: Told) -> tuple[Cause, ...]:
+def list_mismatch_causes(result: ResultOutline) -> tuple[Cause, ...]:
     """Return a result's distinct mismatch causes: from its diagnosis, or else its mismatched fields."""
     if result.diagnosis is not None:
         found = (Cause(one.field, one.kind, one.parts_at) for one in result.diagnosis.causes)

@@ -15,19 +15,19 @@ from node.audit.keys import AuditKeys
 from node.audit.report import AuditReport
 from node.network.network_file import Network
 from node.replica.replica import Watcher, head
-from node.stats.compiling import Asked, report
-from node.stats.counting import FiguresError
+from node.stats.outcome_counter import StatisticsError
 from node.stats.report import FiguresReport, Verification
+from node.stats.report_builder import StatsQuery, build_report
 
 DIFFERING_MAX = 100
 
 
-async def verified(
-    path: Path, network: Network, keys: AuditKeys, asked: Asked, watcher: Watcher = lambda _, __: None
+async def build_verified_report(
+    path: Path, network: Network, keys: AuditKeys, asked: StatsQuery, watcher: Watcher = lambda _, __: None
 ) -> FiguresReport:
     """Build the report from a replay of the archive, noting whether the store at `path` gives the same.
 
-    Raises FiguresError, SettingsError, StoreError.
+    Raises StatisticsError, SettingsError, StoreError.
     """
     check = _Check(network, asked)
     found = await audit(path, network, keys, watcher, check.compare)
@@ -45,7 +45,7 @@ async def verified(
 class _Check:
     """Counts twice. replayed: what the archive gives."""
 
-    def __init__(self, network: Network, asked: Asked) -> None:
+    def __init__(self, network: Network, asked: StatsQuery) -> None:
         self._network = network
         self._asked = asked
         self.replayed: FiguresReport | None = None
@@ -55,25 +55,25 @@ class _Check:
         """Count of the store, and of the replay, up to the same position."""
         last = min(head(stored).size, head(own).size) - 1
         asked = self._asked if self._asked.position is not None else replace(self._asked, position=last)
-        self.replayed = report(own, self._network, asked)
+        self.replayed = build_report(own, self._network, asked)
         try:
-            found = report(stored, self._network, asked)
-        except FiguresError as error:
+            found = build_report(stored, self._network, asked)
+        except StatisticsError as error:
             self.differing.append(f"there are no statistics from the store: {error}")
             return
-        self.differing += differences(found.model_dump(mode="json"), self.replayed.model_dump(mode="json"))
+        self.differing += diff_reports(found.model_dump(mode="json"), self.replayed.model_dump(mode="json"))
 
 
-def differences(stored: Any, replayed: Any, name: str = "") -> Iterator[str]:
+def diff_reports(stored: Any, replayed: Any, name: str = "") -> Iterator[str]:
     """Describe each value that differs between the stored and the replayed report, given as JSON."""
     if stored == replayed:
         return
     if isinstance(stored, dict) and isinstance(replayed, dict):
         for key in stored:
-            yield from differences(stored[key], replayed[key], f"{name}.{key}" if name else key)
+            yield from diff_reports(stored[key], replayed[key], f"{name}.{key}" if name else key)
     elif isinstance(stored, list) and isinstance(replayed, list) and len(stored) == len(replayed):
         for number, (one, other) in enumerate(zip(stored, replayed, strict=True)):
-            yield from differences(one, other, f"{name}[{number}]")
+            yield from diff_reports(one, other, f"{name}[{number}]")
     elif isinstance(stored, list) and isinstance(replayed, list):
         yield f"{name}: {len(stored)} rows according to the store, {len(replayed)} according to the ledger"
     else:

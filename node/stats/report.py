@@ -1,6 +1,6 @@
 """The models of the statistics report, shared by the text, JSON and CSV outputs.
 
-docs/operators/statistics.md defines each figure; node.stats.counting computes them.
+docs/operators/statistics.md defines each figure; node.stats.outcome_counter computes them.
 """
 
 import datetime
@@ -8,14 +8,14 @@ from decimal import Decimal
 
 from canonical.message import Role
 from canonical.problems import Rule
-from node.base.printed import PrintedModel
+from node.base.output_model import OutputModel
 
 
-class Figure(PrintedModel):
+class StatsModel(OutputModel):
     """Base class of the statistics models: plain data, equal on every node that counts the same."""
 
 
-class Span(Figure):
+class Span(StatsModel):
     """A summary of durations, in seconds of ledger time; None if there were none.
 
     median, p95: the smallest duration that 50% or 95% do not exceed.
@@ -26,7 +26,7 @@ class Span(Figure):
     p95_seconds: Decimal | None = None
 
 
-class Figures(Figure):
+class Figures(StatsModel):
     """Confirmation statistics for a set of trades. The ten counts after `trades`, plus `unknown`, sum to it.
 
     unknown: trades that depend on a destroyed day. disputed: the sides' nodes reached different results.
@@ -69,14 +69,14 @@ class Figures(Figure):
     unknown: int = 0
 
 
-class DayFigures(Figure):
+class DayFigures(StatsModel):
     """The statistics of one trade date; the date is None for rejected messages that name none."""
 
     trade_date: datetime.date | None
     figures: Figures
 
 
-class PairFigures(Figure):
+class PairFigures(StatsModel):
     """The statistics of one broker-investor relationship. broker, investor: LEIs."""
 
     broker: str
@@ -84,7 +84,7 @@ class PairFigures(Figure):
     figures: Figures
 
 
-class FundFigures(Figure):
+class FundFigures(StatsModel):
     """The statistics of one investor's fund: its trades by how they were agreed, and those still open.
 
     mismatches: the number of its fields on which the two sides differed.
@@ -100,7 +100,7 @@ class FundFigures(Figure):
     mismatches: int = 0
 
 
-class FieldFigures(Figure):
+class FieldFigures(StatsModel):
     """The mismatches of one field in one relationship. place: block or fund.
 
     ended_by_broker, ended_by_investor: resolved by that side's message. dissolved: the trade was unpaired or
@@ -118,7 +118,7 @@ class FieldFigures(Figure):
     open: int = 0
 
 
-class CauseFigures(Figure):
+class CauseFigures(StatsModel):
     """The number of a relationship's trades with one mismatch cause. kind, parts_at: empty if undiagnosed."""
 
     broker: str
@@ -129,7 +129,7 @@ class CauseFigures(Figure):
     trades: int
 
 
-class RuleFigures(Figure):
+class RuleFigures(StatsModel):
     """The number of messages rejected for breaking a rule. author: None if the sender was neither side."""
 
     broker: str
@@ -139,7 +139,7 @@ class RuleFigures(Figure):
     messages: int
 
 
-class CardField(Figure):
+class CardField(StatsModel):
     """The mismatches of one field with a counterparty, by which side's message resolved them."""
 
     place: str
@@ -149,7 +149,7 @@ class CardField(Figure):
     ended_by_institution: int
 
 
-class Card(Figure):
+class Card(StatsModel):
     """An institution's scorecard for one counterparty.
 
     response: the time from the institution's first message to the counterparty's, where that came second.
@@ -170,7 +170,7 @@ class Card(Figure):
     fields: tuple[CardField, ...]
 
 
-class Verification(Figure):
+class Verification(StatsModel):
     """The result of checking statistics against a replay of the archive.
 
     same: the stored outcomes, and so the figures, equal the replay's. differing: the figures that do not.
@@ -184,7 +184,7 @@ class Verification(Figure):
     not_checked: tuple[str, ...]
 
 
-class FiguresReport(Figure):
+class FiguresReport(StatsModel):
     """The complete statistics report, with the parameters needed to reproduce it.
 
     network_id, root: hexadecimal. root: the Merkle root of the entries up to `position`, which is -1 for an

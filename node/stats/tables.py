@@ -16,19 +16,19 @@ from node.stats.report import (
     CauseFigures,
     DayFigures,
     FieldFigures,
-    Figure,
     Figures,
     FiguresReport,
     FundFigures,
     PairFigures,
     RuleFigures,
+    StatsModel,
 )
 
 LEDGER = ("network", "network_id", "position", "root", "time", "contracts", "time_zone", "by", "institution")
 
 
 @dataclass(frozen=True, slots=True)
-class Table:
+class StatsTable:
     """One table of a statistics report: its name, columns, and rows as text."""
 
     name: str
@@ -36,7 +36,7 @@ class Table:
     rows: tuple[tuple[str, ...], ...]
 
 
-def tables(report: FiguresReport) -> tuple[Table, ...]:
+def build_tables(report: FiguresReport) -> tuple[StatsTable, ...]:
     """Convert a statistics report to tables. The last one identifies the ledger that was counted."""
     fields = [(card.counterparty, *(_texts(field))) for card in report.cards for field in card.fields]
     return (
@@ -48,8 +48,8 @@ def tables(report: FiguresReport) -> tuple[Table, ...]:
         _table("causes", CauseFigures, report.causes),
         _table("rules", RuleFigures, report.rules),
         _table("cards", Card, report.cards),
-        Table("card_fields", ("counterparty", *_columns(CardField)), tuple(fields)),
-        Table("ledger", LEDGER, (tuple(_text(getattr(report, name)) for name in LEDGER),)),
+        StatsTable("card_fields", ("counterparty", *_columns(CardField)), tuple(fields)),
+        StatsTable("ledger", LEDGER, (tuple(_text(getattr(report, name)) for name in LEDGER),)),
     )
 
 
@@ -57,7 +57,7 @@ def write_csv(report: FiguresReport, folder: Path) -> list[Path]:
     """Write each table to a file of its own in `folder`, which is made where it is not there."""
     folder.mkdir(parents=True, exist_ok=True)
     written = []
-    for table in tables(report):
+    for table in build_tables(report):
         path = folder / f"{table.name}.csv"
         with path.open("w", encoding="utf-8", newline="") as file:
             csv.writer(file).writerows([table.columns, *table.rows])
@@ -65,21 +65,21 @@ def write_csv(report: FiguresReport, folder: Path) -> list[Path]:
     return written
 
 
-def _table(name: str, kind: type[Figure], rows: Sequence[Figure]) -> Table:
-    return Table(name, tuple(_columns(kind)), tuple(tuple(_texts(row)) for row in rows))
+def _table(name: str, kind: type[StatsModel], rows: Sequence[StatsModel]) -> StatsTable:
+    return StatsTable(name, tuple(_columns(kind)), tuple(tuple(_texts(row)) for row in rows))
 
 
-def _columns(kind: type[Figure], before: str = "") -> Iterator[str]:
+def _columns(kind: type[StatsModel], before: str = "") -> Iterator[str]:
     for name, field in kind.model_fields.items():
-        if isinstance(field.annotation, type) and issubclass(field.annotation, Figure):
+        if isinstance(field.annotation, type) and issubclass(field.annotation, StatsModel):
             yield from _columns(field.annotation, "" if name == "figures" else f"{before}{name}_")
         elif name != "fields":  # a table of its own
             yield f"{before}{name}"
 
 
-def _texts(row: Figure) -> Iterator[str]:
+def _texts(row: StatsModel) -> Iterator[str]:
     for name, value in row:
-        if isinstance(value, Figure):
+        if isinstance(value, StatsModel):
             yield from _texts(value)
         elif name != "fields":
             yield _text(value)

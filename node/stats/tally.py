@@ -11,11 +11,11 @@ from typing import NamedTuple
 from canonical.message import Role
 from canonical.problems import Rule
 from canonical.result import TradeStatus
-from node.stats.finality import Certainty
+from node.stats.finality import DecisionFinality
 from node.stats.outcomes import Cause
 from node.stats.report import Figures, Span
-from node.stats.sides import Standing
-from node.stats.trade import AGREED, BLOCK, Ends, FundName
+from node.stats.temp_tables import TradeEndState
+from node.stats.trade import AGREED, BLOCK, FundName, MismatchCounts
 
 _STATUS = {
     TradeStatus.UNMATCHED: "unmatched",
@@ -32,7 +32,7 @@ IN_BLOCK, IN_FUND = "block", "fund"
 _SHARE = Decimal("0.0001")
 
 
-class Group(NamedTuple):
+class TallyKey(NamedTuple):
     """A tally's trade date and relationship. The date is None for rejected messages that name none."""
 
     trade_date: datetime.date | None
@@ -58,28 +58,28 @@ class Tally:
     response: dict[Role, "array[int]"] = field(default_factory=lambda: {role: _times() for role in Role})
     funds: Counter[tuple[FundName, str]] = field(default_factory=Counter)
     unlike: Counter[FundName] = field(default_factory=Counter)
-    ends: dict[tuple[str, str], Ends] = field(default_factory=dict)
+    ends: dict[tuple[str, str], MismatchCounts] = field(default_factory=dict)
     open: Counter[tuple[str, str]] = field(default_factory=Counter)
     causes: Counter[Cause] = field(default_factory=Counter)
     rules: Counter[tuple[Role | None, Rule]] = field(default_factory=Counter)
     contracts: set[str] = field(default_factory=set)
 
-    def stands(self, standing: Standing) -> None:
+    def add_trade(self, standing: TradeEndState) -> None:
         """Count a trade by its final state. A disputed one counts only as disputed."""
         status = standing.status
         self.counts["trades"] += 1
         self.counts["funds"] += standing.funds
-        if standing.finality is Certainty.DISPUTED:
+        if standing.finality is DecisionFinality.DISPUTED:
             self.counts["disputed"] += 1
             return
-        self.counts["not_final"] += standing.finality is Certainty.OPEN
+        self.counts["not_final"] += standing.finality is DecisionFinality.OPEN
         self.counts[f"agreed_{standing.how}" if status in AGREED else _STATUS[status]] += 1
         self.counts["change_waiting"] += status is TradeStatus.CHANGE_REQUESTED
         self.counts["funds_matched"] += standing.matched
 
-    def ended(self, place: str, name: str, ends: Ends) -> None:
+    def add_mismatches(self, place: str, name: str, ends: MismatchCounts) -> None:
         """Count the mismatches of a field."""
-        known = self.ends.setdefault((place, name), Ends())
+        known = self.ends.setdefault((place, name), MismatchCounts())
         known.mismatches += ends.mismatches
         known.by_broker += ends.by_broker
         known.by_investor += ends.by_investor
@@ -94,7 +94,7 @@ class Tally:
         self.funds.update(other.funds)
         self.unlike.update(other.unlike)
         for (place, name), ends in other.ends.items():
-            self.ended(place, name, ends)
+            self.add_mismatches(place, name, ends)
         self.open.update(other.open)
         self.causes.update(other.causes)
         self.rules.update(other.rules)
@@ -105,21 +105,21 @@ class Tally:
         named = {name: count for name, count in self.counts.items() if count}
         return Figures(
             **named,
-            on_time_share=share(self.counts),
-            to_match=span(self.to_match),
+            on_time_share=on_time_ratio(self.counts),
+            to_match=summarize_durations(self.to_match),
             mismatches=sum(ends.mismatches for ends in self.ends.values()),
         )
 
 
 @dataclass(slots=True)
-class Counted:
+class TallySet:
     """All tallies of a statistics run, by relationship and trade date."""
 
-    tallies: dict[Group, Tally] = field(default_factory=dict)
-    _groups: list[Group] = field(default_factory=list)
-    _numbers: dict[Group, int] = field(default_factory=dict)
+    tallies: dict[TallyKey, Tally] = field(default_factory=dict)
+    _groups: list[TallyKey] = field(default_factory=list)
+    _numbers: dict[TallyKey, int] = field(default_factory=dict)
 
-    def number(self, group: Group) -> int:
+    def number(self, group: TallyKey) -> int:
         """Return a group's number in the temporary tables, creating its tally if it is new."""
         if group not in self._numbers:
             self._numbers[group] = len(self._groups)
@@ -132,7 +132,7 @@ class Counted:
         return self.tallies[self._groups[number]]
 
 
-def together(tallies: Iterable[Tally]) -> Tally:
+def sum_tallies(tallies: Iterable[Tally]) -> Tally:
     """Return the sum of several tallies."""
     total = Tally()
     for tally in tallies:
@@ -140,23 +140,23 @@ def together(tallies: Iterable[Tally]) -> Tally:
     return total
 
 
-def place_of(fund: FundName) -> str:
+def mismatch_level(fund: FundName) -> str:
     """Return the level of a mismatch: "block" for BLOCK, else "fund"."""
     return IN_BLOCK if fund == BLOCK else IN_FUND
 
 
-def agreed(counts: Counter[str]) -> int:
+def count_agreed(counts: Counter[str]) -> int:
     """Return the number of agreed trades: those on time plus those late."""
     return counts["on_time"] + counts["late"]
 
 
-def share(counts: Counter[str]) -> Decimal | None:
+def on_time_ratio(counts: Counter[str]) -> Decimal | None:
     """Return the fraction of uncancelled trades that were agreed on time, to four decimals."""
     base = counts["trades"] - counts["cancelled"] - counts["cancelled_after_match"]
     return (Decimal(counts["on_time"]) / base).quantize(_SHARE, ROUND_HALF_UP) if base else None
 
 
-def span(times: "array[int]") -> Span:
+def summarize_durations(times: "array[int]") -> Span:
     """Return the count, median and 95th percentile of durations given in microseconds."""
     if not times:
         return Span()

@@ -7,7 +7,14 @@ from dataclasses import dataclass, field
 from canonical.message import Kind, Role
 from canonical.result import Status, TradeStatus
 from node.history.trade_results import is_reply_only
-from node.stats.outcomes import Cause, Fund, Told, Unlike, Word, cause_of
+from node.stats.outcomes import (
+    Cause,
+    DifferenceOutline,
+    FundOutline,
+    ResultOutline,
+    SourceOutline,
+    list_mismatch_causes,
+)
 
 AGREED = (TradeStatus.MATCH_AGREED, TradeStatus.CHANGE_REQUESTED)
 EXACTLY, WITHIN, CALCULATED, OPEN = "exactly", "within_tolerance", "by_calculation", "open"
@@ -21,7 +28,7 @@ _DIFFERS = (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)
 
 
 @dataclass(slots=True)
-class Ends:
+class MismatchCounts:
     """The number of mismatches in one field, and how many were resolved in each way."""
 
     mismatches: int = 0
@@ -40,7 +47,7 @@ class Ends:
 
 
 @dataclass(slots=True)
-class Trade:
+class TradeStats:
     """The statistics of one trade, accumulated from its results.
 
     role: the side of its earlier half, if known. last: the position of its last result. agreed_at: the
@@ -52,11 +59,13 @@ class Trade:
 
     role: Role | None = None
     last: int = -1
-    told: Told | None = None
+    told: ResultOutline | None = None
     status: TradeStatus = TradeStatus.UNMATCHED
     agreed_at: int | None = None
     how: str = ""
-    ends: defaultdict[tuple[FundName, str], Ends] = field(default_factory=lambda: defaultdict(Ends))
+    ends: defaultdict[tuple[FundName, str], MismatchCounts] = field(
+        default_factory=lambda: defaultdict(MismatchCounts)
+    )
     open: dict[FundName, frozenset[str]] = field(default_factory=dict)
     funds: dict[FundName, str | None] = field(default_factory=dict)
     causes: dict[Cause, None] = field(default_factory=dict)
@@ -65,7 +74,7 @@ class Trade:
     contracts: set[str] = field(default_factory=set)
     _asked: Role | None = None
 
-    def take(self, told: Told, position: int, sender: Role | None, *, replaces: bool) -> None:
+    def take(self, told: ResultOutline, position: int, sender: Role | None, *, replaces: bool) -> None:
         """Apply the next result. sender, replaces: who sent its message, and whether as a replacement."""
         self.contracts.add(told.contract)
         if is_reply_only(told):
@@ -79,19 +88,19 @@ class Trade:
         elif told.change is None:
             self._compare(told, sender)
         if told.status in _DIFFERS:
-            self.causes |= dict.fromkeys(cause_of(told))
+            self.causes |= dict.fromkeys(list_mismatch_causes(told))
         if status not in AGREED:
             self.agreed_at = None
         elif self.status not in AGREED:
             self.agreed_at = position
         self.last, self.told, self.status = position, told, status
 
-    def _status(self, told: Told) -> TradeStatus:
+    def _status(self, told: ResultOutline) -> TradeStatus:
         """Return the status; if the later side cancelled, the earlier one is unmatched again."""
         is_left = told.status is TradeStatus.CANCELLED and self.role not in (None, told.cancelled_by)
         return TradeStatus.UNMATCHED if is_left else told.status
 
-    def _change(self, told: Told, sender: Role | None) -> None:
+    def _change(self, told: ResultOutline, sender: Role | None) -> None:
         """Count change requests after match agreed, and how they ended."""
         if self._asked is not None and told.status is TradeStatus.CHANGE_REQUESTED:
             return  # the request is still pending
@@ -106,9 +115,9 @@ class Trade:
             self.counts[end] += 1
             self._asked = None
 
-    def _compare(self, told: Told, sender: Role | None) -> None:
+    def _compare(self, told: ResultOutline, sender: Role | None) -> None:
         self._differ(BLOCK, told.block.differences, sender)
-        shown: dict[FundName, list[Fund]] = {}
+        shown: dict[FundName, list[FundOutline]] = {}
         for fund in told.funds:
             shown.setdefault((fund.account.scheme, fund.account.code), []).append(fund)
         for name, parts in shown.items():
@@ -120,7 +129,7 @@ class Trade:
             self.funds = {name: self.funds[name] for name in shown}
             self.how = _agreed_how(told, self.funds)
 
-    def _differ(self, name: FundName, differences: Sequence[Unlike], sender: Role | None) -> None:
+    def _differ(self, name: FundName, differences: Sequence[DifferenceOutline], sender: Role | None) -> None:
         if not differences and name not in self.open:
             return  # the common case
         now = frozenset(one.field for one in differences if not one.within)
@@ -145,9 +154,9 @@ def other_side(role: Role) -> Role:
     return Role.INVESTOR if role is Role.BROKER else Role.BROKER
 
 
-def statements_of(told: Told, author: Role) -> Iterator[Word]:
+def filter_statements(told: ResultOutline, author: Role) -> Iterator[SourceOutline]:
     """Yield one side's notices, allocations, confirmations and calculations behind a result."""
-    return (word for word in told.words() if word.author is author and word.kind in STATEMENTS)
+    return (word for word in told.all_sources() if word.author is author and word.kind in STATEMENTS)
 
 
 STATEMENTS = (
@@ -158,7 +167,7 @@ STATEMENTS = (
 )
 
 
-def _how(parts: list[Fund]) -> str | None:
+def _how(parts: list[FundOutline]) -> str | None:
     """How a fund is matched, in all of its parts; None where it is not."""
     statuses = {part.status for part in parts}
     if not statuses <= _MATCHED:
@@ -168,7 +177,7 @@ def _how(parts: list[Fund]) -> str | None:
     return WITHIN if Status.WITHIN_TOLERANCE in statuses else EXACTLY
 
 
-def _agreed_how(told: Told, funds: dict[FundName, str | None]) -> str:
+def _agreed_how(told: ResultOutline, funds: dict[FundName, str | None]) -> str:
     """How a trade is agreed: by the calculation where a side has taken it over, or it stands for a side."""
     if told.calculation is not None or CALCULATED in funds.values():
         return CALCULATED

@@ -1,14 +1,14 @@
 """The node's store: one SQLite file that holds all of its data.
 
-store                                    the writer: one thread, one transaction per batch of jobs
-file, connections, readers               opening and closing the file; no other code may open it
+store                                   the writer: one thread, one transaction per batch of jobs
+file, connections, reader_pool          opening and closing the file; no other code may open it
 schema.sql, migrations                   the tables, and upgrades from earlier releases
 *_table                                  the writes and queries of one table or a few
-turn                                     the lock that lets one process write at a time
-sealed_days                              archived days in separate files, read as part of the store
-destroyed_rows                           which rows were destroyed on purpose rather than lost
-seal, integrity                          integrity checks after a clean shutdown and after a crash
-sqlite_log, sqlite_pages, sqlite_rows    reading a possibly damaged file without SQLite
-internal_errors, set_aside               alarms for bugs; failed work that waits for a retry
-alarms, disk_room                        alarms for operators; handling of a full disk
+write_lock                              the lock that lets one process write at a time
+archived_days                           archived days in separate files, read as part of the store
+destroyed_rows                          which rows were destroyed on purpose rather than lost
+seal, integrity                         integrity checks after a clean shutdown and after a crash
+sqlite_log, sqlite_pages, sqlite_rows   reading a possibly damaged file without SQLite
+internal_errors, set_aside              alarms for bugs; failed work that waits for a retry
+alarms, disk_space                      alarms for operators; handling of a full disk
 """

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 import structlog
 
 from adapters.messages import CodedText
-from node.store.store import each
+from node.store.store import fetch_all
 
 log = structlog.get_logger(__name__)
 
@@ -62,7 +62,7 @@ def clear_alarm(connection: sqlite3.Connection, key: str) -> None:
         log.info("alarm is over", about=key)
 
 
-def tell_alarms(connection: sqlite3.Connection, about: str, found: Mapping[str, CodedText]) -> None:
+def sync_alarms(connection: sqlite3.Connection, about: str, found: Mapping[str, CodedText]) -> None:
     """Raise the alarms in `found` (text by key), and clear the other active ones of the same prefix.
 
     about: the prefix of their keys.
@@ -74,7 +74,7 @@ def tell_alarms(connection: sqlite3.Connection, about: str, found: Mapping[str, 
         raise_alarm(connection, key, text)
 
 
-def is_raised(connection: sqlite3.Connection, key: str) -> bool:
+def is_alarm_active(connection: sqlite3.Connection, key: str) -> bool:
     """Return whether the alarm with this key is active."""
     row = connection.execute("SELECT 1 FROM alarm WHERE key = ? AND cleared IS NULL", (key,)).fetchone()
     return row is not None
@@ -83,7 +83,7 @@ def is_raised(connection: sqlite3.Connection, key: str) -> bool:
 def active_alarms(connection: sqlite3.Connection, prefix: str = "") -> list[StoredAlarm]:
     """List the alarms that are not over and whose keys begin with `prefix`, the oldest first."""
     query = "SELECT key, text, raised, code, parameters FROM alarm WHERE cleared IS NULL AND key GLOB ?"
-    rows = each(connection, f"{query} ORDER BY raised", f"{prefix}*")
+    rows = fetch_all(connection, f"{query} ORDER BY raised", f"{prefix}*")
     return [
         StoredAlarm(key, text, raised, code, json.loads(values)) for key, text, raised, code, values in rows
     ]

@@ -2,7 +2,7 @@
 
 import sqlite3
 
-from node.store.store import each
+from node.store.store import fetch_all
 
 
 def insert(connection: sqlite3.Connection, row: tuple[object, ...]) -> None:
@@ -21,7 +21,7 @@ def empty_sealed(connection: sqlite3.Connection, sequences: list[int]) -> int:
     return connection.executemany(query, [(sequence,) for sequence in sequences]).rowcount
 
 
-def entries_archived(connection: sqlite3.Connection) -> int:
+def count_entries(connection: sqlite3.Connection) -> int:
     """Return the number of ledger entries in the store."""
     query = "SELECT first + entries FROM archive ORDER BY sequence DESC LIMIT 1"
     row = connection.execute(query).fetchone()
@@ -36,10 +36,10 @@ def last_sequence(connection: sqlite3.Connection) -> int:
 def block_holding(connection: sqlite3.Connection, position: int) -> list[tuple[int, bytes]]:
     """Return the first position and the bytes of the last block that begins at or before a position."""
     query = "SELECT first, block FROM archive WHERE first <= ? AND entries > 0 ORDER BY first DESC LIMIT 1"
-    return each(connection, query, position)
+    return fetch_all(connection, query, position)
 
 
 def counted_block(connection: sqlite3.Connection, sp: str, seq: int) -> tuple[int, bytes] | None:
     """Return sequence and digest of an SP's valid block number `seq`; None if there is none."""
     query = "SELECT sequence, digest FROM archive WHERE sp = ? AND seq = ? AND fault IS NULL"
-    return next(iter(each(connection, query, sp, seq)), None)
+    return next(iter(fetch_all(connection, query, sp, seq)), None)

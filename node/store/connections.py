@@ -17,7 +17,7 @@ from io import FileIO
 from pathlib import Path
 from typing import Literal
 
-from adapters.unreadable import unusable
+from adapters.file_errors import describe_os_error
 
 BUSY_SECONDS = 5.0
 
@@ -29,7 +29,7 @@ _connections: Counter[_Inode] = Counter()  # open connections, by the store's in
 _read: defaultdict[_Inode, list[int]] = defaultdict(list)  # closed with the last connection
 
 
-class Connection(sqlite3.Connection):
+class StoreConnection(sqlite3.Connection):
     """An SQLite connection to the store, counted so that raw descriptors stay open until it is closed.
 
     beside: a callback that closes its extra resources. is_writer: it belongs to the store's one writer.
@@ -51,7 +51,7 @@ class Connection(sqlite3.Connection):
                 self.store = None
 
 
-def connect(store: Path, mode: Literal["ro", "rw", "rwc"] = "rw") -> Connection:
+def connect(store: Path, mode: Literal["ro", "rw", "rwc"] = "rw") -> StoreConnection:
     """Open an autocommit connection to the store, for any thread. Raises sqlite3.Error, OSError.
 
     mode: read-only, read-write, or read-write and create.
@@ -62,7 +62,7 @@ def connect(store: Path, mode: Literal["ro", "rw", "rwc"] = "rw") -> Connection:
             timeout=BUSY_SECONDS,
             isolation_level=None,
             check_same_thread=False,
-            factory=Connection,
+            factory=StoreConnection,
             uri=True,
         )
         connection.store = _inode(store)
@@ -70,41 +70,41 @@ def connect(store: Path, mode: Literal["ro", "rw", "rwc"] = "rw") -> Connection:
         return connection
 
 
-def connect_unchanging(path: Path) -> sqlite3.Connection:
+def connect_immutable(path: Path) -> sqlite3.Connection:
     """Open an immutable SQLite file without locks, so on any file system. Raises sqlite3.Error."""
     uri = f"{path.absolute().as_uri()}?mode=ro&immutable=1"
     return sqlite3.connect(uri, isolation_level=None, check_same_thread=False, uri=True)
 
 
-def note_failure(error: Exception) -> None:
+def record_udf_error(error: Exception) -> None:
     """Remember an exception from a user-defined SQL function: SQLite's own error omits it."""
     _failed.error = error
 
 
-def failure_of(error: sqlite3.Error) -> Exception | None:
+def find_udf_error(error: sqlite3.Error) -> Exception | None:
     """Return the exception of a user-defined SQL function behind an SQLite error; None if there is none."""
     return getattr(_failed, "error", None) if "user-defined function" in str(error) else None
 
 
-def denied(store: Path) -> str | None:
+def find_permission_problem(store: Path) -> str | None:
     """Return an error text if this user lacks access to one of the store's files; SQLite does not say."""
     for path in (store.with_name(f"{store.name}{part}") for part in ("", "-wal", "-shm")):
         if path.exists() and not os.access(path, os.R_OK | os.W_OK):
-            return unusable(PermissionError(errno.EACCES, os.strerror(errno.EACCES), str(path)))
+            return describe_os_error(PermissionError(errno.EACCES, os.strerror(errno.EACCES), str(path)))
     return None
 
 
 @contextmanager
-def telling_why() -> Iterator[None]:
+def unwrap_udf_errors() -> Iterator[None]:
     """Replace SQLite's generic error in the block with the exception of the failed SQL function."""
     try:
         yield
     except sqlite3.OperationalError as error:
-        raise failure_of(error) or error from error
+        raise find_udf_error(error) or error from error
 
 
 @contextmanager
-def bytes_of(store: Path, part: Path | None = None) -> Iterator[FileIO]:
+def open_raw(store: Path, part: Path | None = None) -> Iterator[FileIO]:
     """Open the store's file, or a `part` such as its log, for unbuffered reading. Raises OSError."""
     of = _inode(store)
     descriptor = os.open(part or store, os.O_RDONLY)

@@ -3,7 +3,7 @@
 import sqlite3
 from collections.abc import Iterable
 
-from node.store.store import each
+from node.store.store import fetch_all
 
 _OPENED = """SELECT json_extract(value, '$.opened') FROM outcome JOIN state ON key = 'half/' || trade
     WHERE outcome.position"""
@@ -67,35 +67,37 @@ def spread_unknown(connection: sqlite3.Connection) -> None:
 def find(connection: sqlite3.Connection, position: int) -> tuple[str, str, str, bool] | None:
     """Return digest, finality and contract of a decision, and whether this node has yet to attest it."""
     query = "SELECT digest, finality, contract, due FROM decided WHERE position = ?"
-    return next(iter(each(connection, query, position)), None)
+    return next(iter(fetch_all(connection, query, position)), None)
 
 
 def key_at(connection: sqlite3.Connection, position: int, finality: str) -> bytes | None:
     """Return the key id of the entry at a position, if its decision has this finality."""
     query = "SELECT key_id FROM decided WHERE position = ? AND finality = ?"
-    return next((key_id for (key_id,) in each(connection, query, position, finality)), None)
+    return next((key_id for (key_id,) in fetch_all(connection, query, position, finality)), None)
 
 
 def has_digest(connection: sqlite3.Connection, position: int, digest: str) -> bool:
     """Return whether this node has the submission at a position, and decided it with this digest."""
     query = "SELECT 1 FROM decided JOIN said USING (position, key_id) WHERE position = ? AND digest = ?"
-    return bool(each(connection, query, position, digest))
+    return bool(fetch_all(connection, query, position, digest))
 
 
 def attestations(connection: sqlite3.Connection, position: int) -> list[tuple[str, str, str, str]]:
     """Return SP, digest, contract and sides of each attestation of a position."""
-    return each(connection, "SELECT sp, digest, contract, sides FROM attested WHERE position = ?", position)
+    return fetch_all(
+        connection, "SELECT sp, digest, contract, sides FROM attested WHERE position = ?", position
+    )
 
 
 def due_for_attestation(connection: sqlite3.Connection, limit: int) -> list[tuple[int, bytes, str, str]]:
     """Return position, key id, digest and contract of the first decisions that this node has to attest."""
     query = "SELECT position, key_id, digest, contract FROM decided WHERE due = 1 ORDER BY position LIMIT ?"
-    return each(connection, query, limit)
+    return fetch_all(connection, query, limit)
 
 
-def waiting_for_the_other_side(connection: sqlite3.Connection, sp: str) -> list[tuple[int, bytes]]:
+def awaiting_counterparty(connection: sqlite3.Connection, sp: str) -> list[tuple[int, bytes]]:
     """Return position and key id of decisions that this node has attested and another node has not yet."""
-    return each(
+    return fetch_all(
         connection,
         "SELECT position, key_id FROM decided CROSS JOIN attested USING (position)"  # the few open ones first
         " WHERE finality IN ('open', 'provisional') AND finality = 'open'"  # as the index has it

@@ -14,9 +14,9 @@ from collections.abc import Iterable, Sequence
 from contextlib import closing
 from typing import Any, NamedTuple
 
-from node.store.destroyed_rows import destroy
-from node.store.sealed_days import SealedDays
-from node.store.store import each
+from node.store.archived_days import ArchivedDayReader
+from node.store.destroyed_rows import destroy_rows
+from node.store.store import fetch_all
 
 HELD_BACK = "delivered IS queued - 1"
 """SQL condition: the delivery is held back, so the client has not had it."""
@@ -88,7 +88,7 @@ def release_held_back(connection: sqlite3.Connection, clients: Sequence[str], ke
     # Each gets a new number: a client that reads on from its last answer must find it behind that.
     release = """UPDATE delivery SET delivered = NULL, number = (SELECT MAX(number) + 1 FROM delivery)
         WHERE number = ?"""
-    connection.executemany(release, each(connection, held, json.dumps(clients), key_id))
+    connection.executemany(release, fetch_all(connection, held, json.dumps(clients), key_id))
 
 
 def release_restored(connection: sqlite3.Connection, after: int) -> None:
@@ -121,13 +121,13 @@ def queue_again(
 
 
 def _bring_back(connection: sqlite3.Connection, client: str, since: int, reference: str) -> None:
-    """Copy the deliveries' bytes back from archived days' files. Raises SealedDayError."""
+    """Copy the deliveries' bytes back from archived days' files. Raises ArchivedDayError."""
     query = (
         "SELECT number, sealed_key FROM delivery WHERE client = ?1 AND delivered >= ?2"  # noqa: S608 - a constant
         f" AND sealed_key IS NOT NULL AND (?3 = '' OR {_ABOUT}) ORDER BY number"
     )
-    with closing(SealedDays(connection)) as days:
-        for number, key in each(connection, query, client, since, reference):
+    with closing(ArchivedDayReader(connection)) as days:
+        for number, key in fetch_all(connection, query, client, since, reference):
             row = (days.content("delivery", number, key), number)
             connection.execute("UPDATE delivery SET bytes = ?, sealed_key = NULL WHERE number = ?", row)
 
@@ -146,20 +146,20 @@ def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
 
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the deliveries about the messages listed in the temporary table `gone`."""
-    destroy(connection, "delivery", "DELETE FROM delivery WHERE source IN (SELECT source FROM gone)")
-    destroy(connection, "unwritten", "DELETE FROM unwritten WHERE source IN (SELECT source FROM gone)")
+    destroy_rows(connection, "delivery", "DELETE FROM delivery WHERE source IN (SELECT source FROM gone)")
+    destroy_rows(connection, "unwritten", "DELETE FROM unwritten WHERE source IN (SELECT source FROM gone)")
 
 
 def exists(connection: sqlite3.Connection, delivery_id: str) -> bool:
     """Return whether a delivery with an id was ever queued."""
-    return bool(each(connection, "SELECT 1 FROM delivery WHERE id = ?", delivery_id))
+    return bool(fetch_all(connection, "SELECT 1 FROM delivery WHERE id = ?", delivery_id))
 
 
 def has_result_for(connection: sqlite3.Connection, source: str) -> bool:
     """Return whether a result was queued as an answer to a client's message."""
     query = """SELECT 1 FROM delivery JOIN outcome ON outcome.id = delivery.outcome
         WHERE source = ? AND delivery.kind = 'result' AND outcome.kind = 'result' LIMIT 1"""
-    return bool(each(connection, query, source))
+    return bool(fetch_all(connection, query, source))
 
 
 def last_number(connection: sqlite3.Connection) -> int:
@@ -170,7 +170,7 @@ def last_number(connection: sqlite3.Connection) -> int:
 def count_waiting(connection: sqlite3.Connection) -> dict[str, int]:
     """Return how many deliveries wait for each client."""
     query = "SELECT client, COUNT(*) FROM delivery WHERE delivered IS NULL GROUP BY client"
-    return dict(each(connection, query))
+    return dict(fetch_all(connection, query))
 
 
 def next_waiting(connection: sqlite3.Connection, client: str, limit: int) -> list[Any]:
@@ -180,7 +180,7 @@ def next_waiting(connection: sqlite3.Connection, client: str, limit: int) -> lis
             WHERE submission.source = delivery.source AND submission.client = delivery.client), ''),
         number <= IFNULL((SELECT CAST(value AS INTEGER) FROM setting WHERE name = '{REPEATED_UPTO}'), 0)
         FROM delivery WHERE client = ? AND {_WAITING} ORDER BY number LIMIT ?"""  # noqa: S608 - constants
-    return each(connection, query, client, limit)
+    return fetch_all(connection, query, client, limit)
 
 
 def waiting_without_file(connection: sqlite3.Connection, client: str) -> list[Any]:
@@ -189,19 +189,19 @@ def waiting_without_file(connection: sqlite3.Connection, client: str) -> list[An
         AND (kind = 'copy' OR NOT EXISTS (
             SELECT 1 FROM submission WHERE source = delivery.source AND client = delivery.client))
         ORDER BY number LIMIT 64"""  # noqa: S608 - a constant
-    return each(connection, query, client)
+    return fetch_all(connection, query, client)
 
 
 def files_with_answers(connection: sqlite3.Connection, client: str) -> list[tuple[int, int, int]]:
     """Return each arrival with waiting answers, and when the first and the last of them were queued."""
     query = f"SELECT submission.raw, MIN(queued), MAX(queued) {_ANSWERS}"
-    return each(connection, f"{query} GROUP BY submission.raw ORDER BY MIN(number)", client)
+    return fetch_all(connection, f"{query} GROUP BY submission.raw ORDER BY MIN(number)", client)
 
 
 def answers_to_file(connection: sqlite3.Connection, client: str, raw: int) -> list[Any]:
     """Return kind, mapping, number, id and bytes of the waiting answers to an arrival."""
     query = f"SELECT kind, mapping, number, id, bytes {_ANSWERS} AND submission.raw = ? ORDER BY number"
-    return each(connection, query, client, raw)
+    return fetch_all(connection, query, client, raw)
 
 
 def lacks_answers(connection: sqlite3.Connection, raw: int) -> bool:
@@ -209,7 +209,7 @@ def lacks_answers(connection: sqlite3.Connection, raw: int) -> bool:
     query = """SELECT 1 FROM submission WHERE raw = ? AND NOT EXISTS (
         SELECT 1 FROM delivery WHERE source = submission.source AND client = submission.client
         AND kind <> 'copy' AND status NOT LIKE '%received') LIMIT 1"""
-    return bool(each(connection, query, raw))
+    return bool(fetch_all(connection, query, raw))
 
 
 def newest_first(connection: sqlite3.Connection, client: str) -> sqlite3.Cursor:
@@ -229,63 +229,67 @@ def queued_between(connection: sqlite3.Connection, client: str, since: int, unti
 
 def find(connection: sqlite3.Connection, delivery_id: str) -> DeliveryKeys | None:
     """Return the keys of the delivery with an id."""
-    rows = each(connection, "SELECT number, client, outcome, source FROM delivery WHERE id = ?", delivery_id)
+    rows = fetch_all(
+        connection, "SELECT number, client, outcome, source FROM delivery WHERE id = ?", delivery_id
+    )
     return DeliveryKeys(*rows[0]) if rows else None
 
 
-def content_of(connection: sqlite3.Connection, number: int) -> tuple[str, str, bytes]:
+def read_content(connection: sqlite3.Connection, number: int) -> tuple[str, str, bytes]:
     """Return id, kind and bytes of the delivery with a number."""
-    ((name, kind, raw),) = each(connection, "SELECT id, kind, bytes FROM delivery WHERE number = ?", number)
+    ((name, kind, raw),) = fetch_all(
+        connection, "SELECT id, kind, bytes FROM delivery WHERE number = ?", number
+    )
     return name, kind, raw
 
 
 def first_waiting(connection: sqlite3.Connection, client: str) -> int | None:
     """Return the number of a client's first delivery that is not done."""
     query = "SELECT number FROM delivery WHERE client = ? AND delivered IS NULL ORDER BY number LIMIT 1"
-    return next((number for (number,) in each(connection, query, client)), None)
+    return next((number for (number,) in fetch_all(connection, query, client)), None)
 
 
 def waiting_after(connection: sqlite3.Connection, client: str, number: int, limit: int) -> list[Any]:
     """Return id, client, kind and bytes of a client's deliveries after a number that are not done."""
     query = """SELECT id, client, kind, bytes FROM delivery
         WHERE client = ? AND delivered IS NULL AND number > ? ORDER BY number LIMIT ?"""
-    return each(connection, query, client, number, limit)
+    return fetch_all(connection, query, client, number, limit)
 
 
 def last_numbers_after(connection: sqlite3.Connection, number: int) -> dict[str, int]:
     """Return the last number of each client that has a delivery after a number."""
     query = "SELECT client, MAX(number) FROM delivery WHERE number > ? GROUP BY client"
-    return dict(each(connection, query, number))
+    return dict(fetch_all(connection, query, number))
 
 
-def with_trades(
+def list_with_trades(
     connection: sqlite3.Connection, clients: Iterable[str], after: int, until: int, limit: int
 ) -> list[Any]:
     """Return number, id, client, kind and trade of some clients' deliveries between two numbers."""
     query = """SELECT number, id, client, kind, (SELECT trade FROM outcome WHERE id = delivery.outcome)
         FROM delivery WHERE number > ? AND number <= ? AND client IN (SELECT value FROM json_each(?))
         ORDER BY number LIMIT ?"""
-    return each(connection, query, after, until, json.dumps(sorted(clients)), limit)
+    return fetch_all(connection, query, after, until, json.dumps(sorted(clients)), limit)
 
 
 def answers_to(connection: sqlite3.Connection, source: str, client: str) -> list[Any]:
     """Return id, kind, status and whether it is done, of the first 1,000 answers to a client's message."""
     query = """SELECT id, kind, status, delivered IS NOT NULL FROM delivery
         WHERE source = ? AND client = ? AND kind <> 'copy' ORDER BY number LIMIT 1000"""
-    return each(connection, query, source, client)
+    return fetch_all(connection, query, source, client)
 
 
-def all_about(connection: sqlite3.Connection, source: str) -> list[Any]:
+def list_for_message(connection: sqlite3.Connection, source: str) -> list[Any]:
     """Return id, client, kind, status, both times, bytes and HELD_BACK of the deliveries about a message."""
     query = f"""SELECT id, client, kind, status, queued, delivered, bytes, {HELD_BACK} FROM delivery
         WHERE source = ? ORDER BY number"""  # noqa: S608 - a constant
-    return each(connection, query, source)
+    return fetch_all(connection, query, source)
 
 
-def has_refusal(connection: sqlite3.Connection, source: str, client: str) -> bool:
+def has_rejection(connection: sqlite3.Connection, source: str, client: str) -> bool:
     """Return whether a rejection of a client's message was queued."""
     query = "SELECT 1 FROM delivery WHERE source = ? AND client = ? AND kind = 'refusal' LIMIT 1"
-    return bool(each(connection, query, source, client))
+    return bool(fetch_all(connection, query, source, client))
 
 
 def has_direct_answer(connection: sqlite3.Connection, source: str, client: str, raw: int) -> bool:
@@ -293,36 +297,36 @@ def has_direct_answer(connection: sqlite3.Connection, source: str, client: str, 
     # The id of such an answer names the arrival.
     query = """SELECT 1 FROM delivery WHERE source = ? AND client = ?
         AND (kind = 'refusal' OR id GLOB '*-noted-*') AND id GLOB '*-' || ? || '-[0-9]*' LIMIT 1"""
-    return bool(each(connection, query, source, client, raw))
+    return bool(fetch_all(connection, query, source, client, raw))
 
 
-def refused_naming(connection: sqlite3.Connection, text: bytes, limit: int) -> list[str]:
+def search_rejections(connection: sqlite3.Connection, text: bytes, limit: int) -> list[str]:
     """Return the sources of the last rejections that contain a text. Needs the SQL function `names`."""
     query = (
         "SELECT source FROM delivery WHERE kind = 'refusal' AND names(bytes, ?) ORDER BY number DESC LIMIT ?"
     )
-    return [source for (source,) in each(connection, query, text, limit)]
+    return [source for (source,) in fetch_all(connection, query, text, limit)]
 
 
-def answered_naming(connection: sqlite3.Connection, text: bytes, raw: int) -> list[str]:
+def search_answers(connection: sqlite3.Connection, text: bytes, raw: int) -> list[str]:
     """Return the sources in an arrival whose answers contain a text. Needs the SQL function `names`."""
     query = """SELECT DISTINCT source FROM delivery WHERE names(bytes, ?)
         AND source IN (SELECT source FROM submission WHERE raw = ?)"""
-    return [source for (source,) in each(connection, query, text, raw)]
+    return [source for (source,) in fetch_all(connection, query, text, raw)]
 
 
-def count_refused_among_ordered(connection: sqlite3.Connection) -> int:
+def count_rejected_among_ordered(connection: sqlite3.Connection) -> int:
     """Return how many messages were rejected in files whose other messages reached the ledger."""
     query = """SELECT COUNT(DISTINCT delivery.id) FROM delivery JOIN submission USING (source, client)
         JOIN raw ON raw.id = submission.raw WHERE kind = 'refusal' AND state = 'ordered'"""
-    return int(each(connection, query)[0][0])
+    return int(fetch_all(connection, query)[0][0])
 
 
 def count_from(connection: sqlite3.Connection, number: int) -> list[tuple[str, int]]:
     """Return how many deliveries each client has from a number on, except those held back."""
     # With a +, the rows from that number on are read in order, and not those of a client.
     query = f"SELECT client, COUNT(*) FROM delivery WHERE number >= ? AND NOT {HELD_BACK} GROUP BY +client"  # noqa: S608 - a constant
-    return each(connection, query, number)
+    return fetch_all(connection, query, number)
 
 
 def count_queues(connection: sqlite3.Connection) -> list[Any]:
@@ -330,10 +334,10 @@ def count_queues(connection: sqlite3.Connection) -> list[Any]:
     query = f"""SELECT client, SUM(delivered IS NULL), COUNT(delivered) - SUM({HELD_BACK}), SUM({HELD_BACK}),
         MIN(CASE WHEN delivered IS NULL THEN queued END) FROM delivery GROUP BY client ORDER BY client
     """  # noqa: S608 - a constant
-    return each(connection, query)
+    return fetch_all(connection, query)
 
 
 def count_waiting_queues(connection: sqlite3.Connection) -> list[tuple[str, int, int]]:
     """Return each client with waiting deliveries, their count, and when the oldest was queued."""
     query = "SELECT client, COUNT(*), MIN(queued) FROM delivery WHERE delivered IS NULL GROUP BY client"
-    return each(connection, query)
+    return fetch_all(connection, query)

@@ -14,12 +14,20 @@ from pathlib import Path
 import structlog
 
 from adapters.errors import YakujoError
-from adapters.unreadable import unreadable, unwritable
+from adapters.file_errors import describe_read_error, describe_unwritable
 from node.base.exit_codes import NOT_DONE, TRY_AGAIN
-from node.store.connections import Connection, connect, denied, failure_of
-from node.store.integrity import damage_to_content, damage_to_files
-from node.store.migrations import FIRST_VERSION, SCHEMA_VERSION, migrate, room_for
-from node.store.seal import Progress, break_seal, fault_under, no_progress, read_seal, wal_of, write_seal
+from node.store.connections import StoreConnection, connect, find_permission_problem, find_udf_error
+from node.store.integrity import find_content_damage, find_file_damage
+from node.store.migrations import FIRST_VERSION, SCHEMA_VERSION, estimate_migration_bytes, migrate
+from node.store.seal import (
+    ProgressCallback,
+    break_seal,
+    find_seal_mismatch,
+    no_progress,
+    read_seal,
+    wal_path,
+    write_seal,
+)
 from node.store.sqlite_pages import PAGE_BYTES
 
 SCHEMA = Path(__file__).with_name("schema.sql")
@@ -87,11 +95,11 @@ class StoreDowngradedError(StoreOutdatedError):
     )
 
 
-def open_store(path: Path, progress: Progress = no_progress) -> sqlite3.Connection:
+def open_store(path: Path, progress: ProgressCallback = no_progress) -> sqlite3.Connection:
     """Open the store for writing, in WAL mode with synced commits. Creates the file with mode 0600.
 
     Checks its integrity first. If others may write, the caller of this and of close_store must hold the write
-    lock (node.store.turn). Raises StoreError or a subclass.
+    lock (node.store.write_lock). Raises StoreError or a subclass.
     """
     with ExitStack() as stack:
         try:
@@ -102,10 +110,10 @@ def open_store(path: Path, progress: Progress = no_progress) -> sqlite3.Connecti
             connection.execute(f"PRAGMA cache_size = -{CACHE_KIB}")
             version = _version_of(connection, path)
             if version and not is_sealed:
-                _refuse(path, damage_to_content(connection, path, progress))
+                _raise_if_damaged(path, find_content_damage(connection, path, progress))
             is_outdated = 0 < version < SCHEMA_VERSION
             if is_outdated:
-                _check_room(path, room_for(connection, version))
+                _check_room(path, estimate_migration_bytes(connection, version))
             break_seal(path)
             _prepare(connection, is_new=not version)
             if is_outdated:
@@ -116,13 +124,13 @@ def open_store(path: Path, progress: Progress = no_progress) -> sqlite3.Connecti
         return connection
 
 
-def close_store(connection: sqlite3.Connection, path: Path, progress: Progress = no_progress) -> None:
+def close_store(connection: sqlite3.Connection, path: Path, progress: ProgressCallback = no_progress) -> None:
     """Close a healthy store and record its checksum; without one, the next open checks its contents."""
     try:
         with closing(connection):
             busy, *_ = connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
             connection.execute("BEGIN IMMEDIATE")  # another writer waits, then sees the seal
-            if busy or (wal_of(path).exists() and wal_of(path).stat().st_size):
+            if busy or (wal_path(path).exists() and wal_path(path).stat().st_size):
                 log.warning("the store is closed without a seal", reason="another program holds it open")
             else:
                 write_seal(path, SCHEMA_VERSION, progress)
@@ -131,7 +139,7 @@ def close_store(connection: sqlite3.Connection, path: Path, progress: Progress =
         log.warning("the store is closed without a seal", reason=str(error))
 
 
-def connect_for_reading(path: Path, oldest: int | None = None) -> Connection:
+def connect_for_reading(path: Path, oldest: int | None = None) -> StoreConnection:
     """Open the store's file read-only, without archived days (see read_store). Raises StoreError.
 
     oldest: the oldest schema version that the caller can read; by default this release's.
@@ -158,28 +166,31 @@ def _absent(path: Path, error: sqlite3.Error) -> StoreError:
     except (FileNotFoundError, NotADirectoryError):
         pass
     except OSError as cause:
-        return StoreError(unreadable(path, cause))
+        return StoreError(describe_read_error(path, cause))
     else:
         if _is(error, (sqlite3.SQLITE_CANTOPEN,)):
-            why = denied(path) or f"{path} cannot be opened: its folder {unwritable(path.parent)}"
+            why = (
+                find_permission_problem(path)
+                or f"{path} cannot be opened: its folder {describe_unwritable(path.parent)}"
+            )
             return StoreError(why)
     return StoreError(f"no store at {path}: start the node once with `yakujo run`")
 
 
-def _check_files(path: Path, progress: Progress) -> bool:
+def _check_files(path: Path, progress: ProgressCallback) -> bool:
     """Return whether a seal proves the store intact. Raises StoreDamagedError, StoreVersionError, OSError."""
     seal = read_seal(path)
     if seal is None:
-        _refuse(path, damage_to_files(path))
+        _raise_if_damaged(path, find_file_damage(path))
         return False
     if not FIRST_VERSION <= seal.schema_version <= SCHEMA_VERSION:
         raise StoreVersionError(path, seal.schema_version)
-    if fault := fault_under(seal, path, progress):
+    if fault := find_seal_mismatch(seal, path, progress):
         raise StoreDamagedError(path, fault)
     return True
 
 
-def _refuse(path: Path, damage: Iterator[str]) -> None:
+def _raise_if_damaged(path: Path, damage: Iterator[str]) -> None:
     if found := list(damage):
         raise StoreDamagedError(path, found[0] + (f", and {len(found) - 1} more" if found[1:] else ""))
 
@@ -231,7 +242,7 @@ def _prepare(connection: sqlite3.Connection, *, is_new: bool) -> None:
 
 def as_store_error(path: Path, verb: str, error: Exception) -> StoreError:
     """Convert a disk or SQLite error into the matching StoreError. verb: such as "read" or "written"."""
-    if isinstance(error, sqlite3.Error) and isinstance(known := failure_of(error), StoreError):
+    if isinstance(error, sqlite3.Error) and isinstance(known := find_udf_error(error), StoreError):
         return known
     if _is(error, _DAMAGE):
         return StoreDamagedError(path, str(error))
@@ -239,7 +250,7 @@ def as_store_error(path: Path, verb: str, error: Exception) -> StoreError:
         return StoreDamagedError(path, "the disk does not give back what was written")
     if _is(error, _NO_ROOM) or (isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT)):
         return StoreFullError(path)
-    return StoreError(denied(path) or f"{path} cannot be {verb}: {error}")
+    return StoreError(find_permission_problem(path) or f"{path} cannot be {verb}: {error}")
 
 
 def _is(error: Exception, codes: tuple[int, ...]) -> bool:

@@ -4,7 +4,7 @@ import sqlite3
 from collections.abc import Iterable
 
 from canonical.settlement.identifiers import REFERENCE_CHARACTERS
-from node.store.store import each
+from node.store.store import fetch_all
 
 DELIVERED = """(
     SELECT MIN(delivered IS NOT NULL) FROM delivery
@@ -58,13 +58,13 @@ def delete_destroyed(connection: sqlite3.Connection) -> None:
 def incomplete_trades(connection: sqlite3.Connection, lei: str) -> list[str]:
     """Return the trades for which an institution has an incomplete instruction."""
     query = "SELECT DISTINCT trade FROM instruction WHERE institution = ? AND standing = 'incomplete'"
-    return [trade for (trade,) in each(connection, f"{query} ORDER BY trade", lei)]
+    return [trade for (trade,) in fetch_all(connection, f"{query} ORDER BY trade", lei)]
 
 
 def latest_position(connection: sqlite3.Connection, lei: str, trade: str) -> int:
     """Return the position of a trade's last result that led to a message to a custodian; -1 if none did."""
     query = "SELECT COALESCE(MAX(latest), -1) FROM instruction WHERE institution = ? AND trade = ?"
-    return int(each(connection, query, lei, trade)[0][0])
+    return int(fetch_all(connection, query, lei, trade)[0][0])
 
 
 def latest_result(connection: sqlite3.Connection, reference: str) -> str | None:
@@ -72,13 +72,13 @@ def latest_result(connection: sqlite3.Connection, reference: str) -> str | None:
     query = """SELECT outcome FROM instruction JOIN outcome ON outcome.trade = instruction.trade
         AND kind = 'result' AND outcome.position = latest WHERE reference = ?
         ORDER BY outcome.rowid DESC LIMIT 1"""
-    return next((text for (text,) in each(connection, query, reference)), None)
+    return next((text for (text,) in fetch_all(connection, query, reference)), None)
 
 
 def delivery_states(connection: sqlite3.Connection, reference: str) -> list[int | None]:
     """Return DELIVERED of an instruction; an empty list if the instruction is unknown."""
     query = f"SELECT {DELIVERED} FROM instruction WHERE reference = ?"  # noqa: S608 - a constant
-    return [state for (state,) in each(connection, query, reference)]
+    return [state for (state,) in fetch_all(connection, query, reference)]
 
 
 def unanswered_cancellations(connection: sqlite3.Connection, before: int) -> list[tuple[str, str, int]]:
@@ -86,4 +86,4 @@ def unanswered_cancellations(connection: sqlite3.Connection, before: int) -> lis
     query = """SELECT client, taken_back, MIN(delivered) FROM instruction
         CROSS JOIN delivery ON delivery.id > taken_back || '-' AND delivery.id < taken_back || '.'
         WHERE standing = 'cancelling' AND delivered < ? GROUP BY client"""
-    return each(connection, query, before)
+    return fetch_all(connection, query, before)

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from node.ledger.block import block_digest
-from node.store.connections import bytes_of
-from node.store.seal import Progress, no_progress, wal_of
-from node.store.sqlite_pages import Pages
+from node.store.connections import open_raw
+from node.store.seal import ProgressCallback, no_progress, wal_path
+from node.store.sqlite_pages import PageReader
 from node.store.sqlite_rows import ROWID_MAX
 
 # Checking a store takes 1.7 s per GB where the disk gives 1 GB per second: 4 GiB within the 10 s of a node's
@@ -28,7 +28,7 @@ _CHUNK_ROWS = 32  # blocks have up to 900 KiB
 
 
 @dataclass(frozen=True, slots=True)
-class Digested:
+class DigestedTable:
     """The column names of a table whose rows carry a digest of their content. is_text: it is hexadecimal."""
 
     table: str
@@ -39,39 +39,39 @@ class Digested:
     noun: str
 
 
-BLOCKS = Digested("archive", "sequence", "block", "digest", is_text=False, noun="block")
-MESSAGES = Digested("raw", "id", "bytes", "digest", is_text=True, noun="raw message")
+BLOCKS = DigestedTable("archive", "sequence", "block", "digest", is_text=False, noun="block")
+MESSAGES = DigestedTable("raw", "id", "bytes", "digest", is_text=True, noun="raw message")
 
 
-def damage_to_files(path: Path) -> Iterator[str]:
+def find_file_damage(path: Path) -> Iterator[str]:
     """Yield the damage to a store's files, such as truncation, before SQLite opens them. Raises OSError."""
     if path.stat().st_size == 0:
-        if wal_of(path).exists() and wal_of(path).stat().st_size:
+        if wal_path(path).exists() and wal_path(path).stat().st_size:
             yield "nothing is left of it but its log"
         return
-    with Pages(path) as pages:
+    with PageReader(path) as pages:
         if not pages.has_head:
             yield "its first page is not that of a store"
-        if missing := pages.missing():
+        if missing := pages.count_missing():
             yield f"{missing} of its {pages.expected} pages are cut off"
         if pages.log_is_damaged:
             yield "its log is damaged: what was written last would be lost"
 
 
-def damage_to_content(
-    connection: sqlite3.Connection, path: Path, progress: Progress = no_progress
+def find_content_damage(
+    connection: sqlite3.Connection, path: Path, progress: ProgressCallback = no_progress
 ) -> Iterator[str]:
     """Yield the damage inside a store; in a large one only the newest rows are checked. Raises OSError."""
     size = path.stat().st_size
     if size <= WHOLE_BYTES_MAX:
         read_ahead(path, size, progress)
-        yield from structure(connection, "quick_check")
+        yield from find_structure_damage(connection, "quick_check")
     newest = size if size <= WHOLE_BYTES_MAX else NEWEST_BYTES_MAX
     for rows in (BLOCKS, MESSAGES):
-        yield from unlike_digest(connection, rows, newest)
+        yield from find_digest_mismatches(connection, rows, newest)
 
 
-def structure(connection: sqlite3.Connection, check: str, table: str = "") -> Iterator[str]:
+def find_structure_damage(connection: sqlite3.Connection, check: str, table: str = "") -> Iterator[str]:
     """Yield SQLite's findings. check: quick_check, or integrity_check, which also verifies indexes.
 
     table: check only this table and its indexes.
@@ -86,9 +86,9 @@ def structure(connection: sqlite3.Connection, check: str, table: str = "") -> It
         yield f"SQLite: {error}"
 
 
-def unlike_digest(
+def find_digest_mismatches(
     connection: sqlite3.Connection,
-    rows: Digested,
+    rows: DigestedTable,
     newest: int,
     after_chunk: Callable[[], None] = lambda: None,
 ) -> Iterator[str]:
@@ -119,7 +119,7 @@ def unlike_digest(
         after_chunk()
 
 
-def _is_sealed(connection: sqlite3.Connection, rows: Digested, number: int, content: object) -> bool:
+def _is_sealed(connection: sqlite3.Connection, rows: DigestedTable, number: int, content: object) -> bool:
     """Whether an empty row lies in the file of a sealed day, which has a digest of its own."""
     if content != b"":
         return False
@@ -140,10 +140,10 @@ def _is_digest(content: object, digest: object, *, is_text: bool) -> bool:
     return digest == (hashlib.sha256(content).hexdigest().encode() if is_text else block_digest(content))
 
 
-def read_ahead(path: Path, size: int, progress: Progress) -> None:
+def read_ahead(path: Path, size: int, progress: ProgressCallback) -> None:
     """Read the whole file into the page cache: SQLite's page-by-page reads take ten times as long."""
     buffer, done = bytearray(_READ_BYTES), 0
-    with bytes_of(path) as file:
+    with open_raw(path) as file:
         while count := file.readinto(buffer):
             done += count
             progress(done, size)

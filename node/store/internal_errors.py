@@ -19,7 +19,7 @@ from typing import Final, NamedTuple
 
 import structlog
 
-from adapters.crash_report import place_of, trace_of
+from adapters.crash_report import error_location, format_traceback
 from adapters.errors import YakujoError
 from adapters.messages import CodedText
 from node.base.private_file import make_private_folder, write_private
@@ -124,7 +124,7 @@ async def keep_running(data_folder: Path, name: str, task: Callable[[], Awaitabl
 
 def describe_error(error: Exception) -> str:
     """Name an exception and the line that raised it, as "IndexError at english.py:171"."""
-    return f"{type(error).__name__} at {place_of(error)}"
+    return f"{type(error).__name__} at {error_location(error)}"
 
 
 def _first_bug(error: Exception) -> Exception:
@@ -139,9 +139,9 @@ def _first_bug(error: Exception) -> Exception:
 
 
 def _build_report(subject: str, consequence: str, error: Exception, key: str = "") -> ErrorReport:
-    key = f"{ALARM_PREFIX}{key or place_of(error)}"
+    key = f"{ALARM_PREFIX}{key or error_location(error)}"
     parameters = {"subject": subject, "error": describe_error(error), "consequence": consequence}
-    return ErrorReport(key, parameters, trace_of(error))
+    return ErrorReport(key, parameters, format_traceback(error))
 
 
 def _raise_reported(connection: sqlite3.Connection, report: ErrorReport) -> None:

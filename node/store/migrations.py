@@ -15,9 +15,9 @@ from pathlib import Path
 
 import structlog
 
-from adapters.mapping.short_references import digest_of
+from adapters.mapping.short_references import lookup_digest
 from node.base.systemd import notify
-from node.store.seal import wal_of
+from node.store.seal import wal_path
 
 FIRST_VERSION = 7  # that of the first release
 ROOM_BYTES = 16 * 2**20  # the allowance for small changes
@@ -51,7 +51,7 @@ def _bytes_of_digests(connection: sqlite3.Connection) -> int:
 
 def _shorten_references(connection: sqlite3.Connection) -> None:
     """Index existing references by their 16-character aliases."""
-    connection.create_function("digest_of", 1, digest_of, deterministic=True)
+    connection.create_function("digest_of", 1, lookup_digest, deterministic=True)
     last: str | None = ""
     while last is not None:
         (end,) = connection.execute(
@@ -81,7 +81,7 @@ def _bytes_of_allocations(connection: sqlite3.Connection) -> int:
 
 def _name_allocations(connection: sqlite3.Connection) -> None:
     """Index existing allocations by their funds' own references."""
-    connection.create_function("digest_of", 1, digest_of, deterministic=True)
+    connection.create_function("digest_of", 1, lookup_digest, deterministic=True)
     (last,) = connection.execute("SELECT COALESCE(MAX(position), -1) FROM said").fetchone()
     for first in range(0, last + 1, ROWS_AT_ONCE):
         connection.execute(
@@ -98,7 +98,7 @@ def _name_allocations(connection: sqlite3.Connection) -> None:
         )
 
 
-def _keep_refusals(connection: sqlite3.Connection) -> None:
+def _add_rejections(connection: sqlite3.Connection) -> None:
     """Add the table of rejections. Earlier ones are found only by `yakujo trace`."""
     connection.execute(
         "CREATE TABLE refused (id TEXT PRIMARY KEY, client TEXT NOT NULL, source TEXT NOT NULL,"
@@ -119,7 +119,7 @@ def _seal_days(connection: sqlite3.Connection) -> None:
     )
 
 
-def _bytes_of_fates(connection: sqlite3.Connection) -> int:
+def _bytes_of_message_states(connection: sqlite3.Connection) -> int:
     """Estimate the bytes needed to rewrite every row of `submission`."""
     (rows,) = connection.execute("SELECT COUNT(*) FROM submission").fetchone()
     return int(rows) * _REFERENCE_BYTES
@@ -160,7 +160,7 @@ def _make_settlement(connection: sqlite3.Connection) -> None:
     )
 
 
-def _note_fates(connection: sqlite3.Connection) -> None:
+def _add_message_states(connection: sqlite3.Connection) -> None:
     """Record each message's state. In an intact store, all that are not pending have been handled."""
     connection.execute("ALTER TABLE submission ADD COLUMN fate TEXT NOT NULL DEFAULT ''")
     connection.execute("ALTER TABLE submission ADD COLUMN reference TEXT NOT NULL DEFAULT ''")
@@ -218,7 +218,7 @@ def _make_casework(connection: sqlite3.Connection) -> None:
     )
 
 
-def _have_two_under_way(connection: sqlite3.Connection) -> None:
+def _add_second_flight(connection: sqlite3.Connection) -> None:
     """Add the table for a second unconfirmed block."""
     connection.execute(
         "CREATE TABLE second_flight (one INTEGER PRIMARY KEY CHECK (one = 1), seq INTEGER NOT NULL,"
@@ -226,7 +226,7 @@ def _have_two_under_way(connection: sqlite3.Connection) -> None:
     )
 
 
-def _find_consents(connection: sqlite3.Connection) -> None:
+def _index_consents(connection: sqlite3.Connection) -> None:
     """Index the messages that consent to part of a change, by that change."""
     connection.execute(
         "CREATE INDEX submission_change ON submission (json_extract(echo, '$.\"@change\"'))"
@@ -234,7 +234,7 @@ def _find_consents(connection: sqlite3.Connection) -> None:
     )
 
 
-def _find_attestations(connection: sqlite3.Connection) -> None:
+def _index_attestations(connection: sqlite3.Connection) -> None:
     """Index the attestations in the outbox."""
     connection.execute("CREATE INDEX outbox_attestation ON outbox (id) WHERE kind = 'attestation'")
 
@@ -265,19 +265,19 @@ def _add_set_aside(connection: sqlite3.Connection) -> None:
 MIGRATIONS: tuple[Migration, ...] = (
     Migration(_shorten_references, _bytes_of_digests),
     Migration(_name_parts),
-    Migration(_keep_refusals),
+    Migration(_add_rejections),
     Migration(_name_allocations, _bytes_of_allocations),
     Migration(_seal_days),
-    Migration(_note_fates, _bytes_of_fates),
-    Migration(_have_two_under_way),
-    Migration(_find_consents),
-    Migration(_find_attestations),
+    Migration(_add_message_states, _bytes_of_message_states),
+    Migration(_add_second_flight),
+    Migration(_index_consents),
+    Migration(_index_attestations),
     Migration(_add_set_aside),
 )
 SCHEMA_VERSION = FIRST_VERSION + len(MIGRATIONS)  # PRAGMA user_version of what this release writes
 
 
-def room_for(connection: sqlite3.Connection, version: int) -> int:
+def estimate_migration_bytes(connection: sqlite3.Connection, version: int) -> int:
     """Return how many bytes of free disk space the migration from schema `version` needs."""
     # A killed migration leaves an uncommitted log that takes up space.
     connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
@@ -288,7 +288,7 @@ def migrate(connection: sqlite3.Connection, path: Path, version: int) -> None:
     """Migrate a store from schema `version` to this release's. On sqlite3.Error it stays unchanged."""
     began = time.monotonic()
     log.info("the store is changed for this release", version=version, to=SCHEMA_VERSION)
-    with _telling(path, began):
+    with _report_progress(path, began):
         connection.execute("PRAGMA foreign_keys = OFF")  # else a table could not be written anew
         connection.execute("BEGIN IMMEDIATE")
         try:
@@ -317,7 +317,7 @@ def _keep_transaction(action: int, *_: str | None) -> int:
 
 
 @contextmanager
-def _telling(path: Path, began: float) -> Iterator[None]:
+def _report_progress(path: Path, began: float) -> Iterator[None]:
     """Log the migration's progress, and keep systemd from timing out."""
     ended = threading.Event()
 
@@ -328,7 +328,7 @@ def _telling(path: Path, began: float) -> Iterator[None]:
             log.info(
                 "the store is still being changed",
                 seconds=round(time.monotonic() - began),
-                written_bytes=wal_of(path).stat().st_size,
+                written_bytes=wal_path(path).stat().st_size,
             )
 
     thread = threading.Thread(target=tell, name="migration")

@@ -5,7 +5,7 @@ import sqlite3
 from collections.abc import Iterable, Iterator
 
 from canonical.result import OUTCOME, AnyOutcome, FundState, Result
-from node.store.store import each
+from node.store.store import fetch_all
 
 _REPLACES = "instr(submission, '\"replaces\":') > 0"  # in canonical JSON, quotes within text are escaped
 
@@ -33,7 +33,7 @@ def find_with_finality(
 ) -> list[tuple[AnyOutcome, bytes, str]]:
     """Return the outcome with an id, if there is one, with the key id and finality of its entry."""
     query = "SELECT outcome, key_id, finality FROM outcome JOIN decided USING (position) WHERE id = ?"
-    return [(OUTCOME.validate_json(text), *rest) for text, *rest in each(connection, query, outcome_id)]
+    return [(OUTCOME.validate_json(text), *rest) for text, *rest in fetch_all(connection, query, outcome_id)]
 
 
 def outcomes_at(connection: sqlite3.Connection, position: int) -> list[AnyOutcome]:
@@ -51,7 +51,7 @@ def results_at(connection: sqlite3.Connection, position: int) -> list[AnyOutcome
 def trade_at(connection: sqlite3.Connection, position: int) -> str:
     """Return the id of a trade that an entry has a result for; empty if it has none."""
     query = "SELECT trade FROM outcome WHERE position = ? AND trade IS NOT NULL LIMIT 1"
-    return next((trade for (trade,) in each(connection, query, position)), "")
+    return next((trade for (trade,) in fetch_all(connection, query, position)), "")
 
 
 def released_with_key(connection: sqlite3.Connection, key_id: bytes) -> list[tuple[AnyOutcome, bool]]:
@@ -60,7 +60,7 @@ def released_with_key(connection: sqlite3.Connection, key_id: bytes) -> list[tup
         FROM outcome JOIN decided USING (position)
         WHERE key_id = ? AND (kind <> 'result' OR finality IN ('final', 'provisional'))
         ORDER BY position, outcome.rowid"""
-    return [(OUTCOME.validate_json(text), bool(flag)) for text, flag in each(connection, query, key_id)]
+    return [(OUTCOME.validate_json(text), bool(flag)) for text, flag in fetch_all(connection, query, key_id)]
 
 
 def released_results(
@@ -89,7 +89,7 @@ def released_naming(
             UNION ALL SELECT id FROM outcome WHERE position IN (SELECT position FROM said WHERE source = ?2))
         AND kind = 'result' AND instr(outcome, ?2) AND finality IN ('final', 'provisional')
         ORDER BY position DESC, rowid DESC"""
-    return ((OUTCOME.validate_json(row[0]), row[1]) for row in each(connection, query, trade, source))
+    return ((OUTCOME.validate_json(row[0]), row[1]) for row in fetch_all(connection, query, trade, source))
 
 
 def previous_result(connection: sqlite3.Connection, result: Result) -> Result | None:
@@ -129,7 +129,7 @@ def funds_before(connection: sqlite3.Connection, result: Result) -> Iterator[Fun
     query = """SELECT fund.value, MAX(position) FROM outcome, json_each(outcome.outcome, '$.funds') AS fund
         WHERE trade = ? AND outcome.kind = 'result' AND position < ?
         GROUP BY json_extract(fund.value, '$.account') ORDER BY json_extract(fund.value, '$.account')"""
-    rows = each(connection, query, result.trade, result.position)
+    rows = fetch_all(connection, query, result.trade, result.position)
     return (FundState.model_validate_json(text) for text, _ in rows)
 
 
@@ -137,7 +137,7 @@ def was_agreed_before(connection: sqlite3.Connection, result: Result) -> bool:
     """Return whether both sides agreed on the trade before a result, with or without its third party."""
     query = """SELECT 1 FROM outcome WHERE trade = ? AND kind = 'result' AND position < ?
         AND (status = 'MAGR' OR json_extract(outcome, '$.waiting') IS NOT NULL) LIMIT 1"""
-    return bool(each(connection, query, result.trade, result.position))
+    return bool(fetch_all(connection, query, result.trade, result.position))
 
 
 def agreeing_positions(
@@ -146,7 +146,7 @@ def agreeing_positions(
     """Return where a trade was agreed under either id, or a client's message stands, the latest first."""
     query = """SELECT position FROM outcome WHERE trade IN (?, ?) AND status = 'MAGR'
         UNION SELECT position FROM said WHERE source = ? ORDER BY position DESC"""
-    return [position for (position,) in each(connection, query, trade, other, source)]
+    return [position for (position,) in fetch_all(connection, query, trade, other, source)]
 
 
 def last_block_reference(connection: sqlite3.Connection, trade: str, author: str) -> list[str]:
@@ -155,7 +155,7 @@ def last_block_reference(connection: sqlite3.Connection, trade: str, author: str
         FROM outcome JOIN json_each(outcome.outcome, '$.block.sources') AS source
         WHERE trade = ? AND outcome.kind = 'result' AND source.value ->> '$.author' = ?
         AND source.value ->> '$.reference' <> source.value ->> '$.raw' ORDER BY position DESC LIMIT 1"""
-    return [name for (name,) in each(connection, query, trade, author)]
+    return [name for (name,) in fetch_all(connection, query, trade, author)]
 
 
 def open_assigned_trades(connection: sqlite3.Connection, institution: str, limit: int) -> list[str]:
@@ -168,7 +168,7 @@ def open_assigned_trades(connection: sqlite3.Connection, institution: str, limit
             SELECT status FROM outcome WHERE outcome.trade = spoken.trade AND kind = 'result'
             ORDER BY position DESC LIMIT 1), '') NOT IN ('MAGR', 'CANC', 'CANA')
         ORDER BY last DESC"""
-    return [trade for (trade,) in each(connection, query, institution, limit)]
+    return [trade for (trade,) in fetch_all(connection, query, institution, limit)]
 
 
 def released_mismatches(connection: sqlite3.Connection, trades: list[str]) -> Iterator[Result]:
@@ -185,7 +185,7 @@ def cancelled_at(connection: sqlite3.Connection, position: int) -> list[str]:
         AND NOT EXISTS (SELECT 1 FROM state WHERE key = 'half/' || told.trade)
         AND NOT EXISTS (SELECT 1 FROM outcome AS later WHERE later.trade = told.trade
             AND later.position > told.position AND later.status IN ('CANC', 'CANA'))"""
-    return [trade for (trade,) in each(connection, query, position)]
+    return [trade for (trade,) in fetch_all(connection, query, position)]
 
 
 def list_unreleased(connection: sqlite3.Connection, *, disputed: bool) -> list[tuple[str, int]]:
@@ -200,7 +200,7 @@ def list_unreleased(connection: sqlite3.Connection, *, disputed: bool) -> list[t
         AND NOT EXISTS (SELECT 1 FROM outcome AS later
             WHERE later.trade = outcome.trade AND later.position > outcome.position)
     """  # noqa: S608 - constants
-    return each(connection, query)
+    return fetch_all(connection, query)
 
 
 def iter_answers(connection: sqlite3.Connection, upto: int) -> sqlite3.Cursor:
@@ -219,7 +219,7 @@ def iter_results_by_trade(connection: sqlite3.Connection, upto: int) -> sqlite3.
 
 def last_position(connection: sqlite3.Connection, trade: str) -> int | None:
     """Return the position of a trade's last outcome."""
-    [(position,)] = each(connection, "SELECT MAX(position) FROM outcome WHERE trade = ?", trade)
+    [(position,)] = fetch_all(connection, "SELECT MAX(position) FROM outcome WHERE trade = ?", trade)
     return None if position is None else int(position)
 
 
@@ -227,7 +227,7 @@ def results_with_finality(connection: sqlite3.Connection, trade: str) -> list[tu
     """Return JSON and finality of a trade's results, the latest first."""
     query = """SELECT outcome, (SELECT finality FROM decided WHERE position = outcome.position) FROM outcome
         WHERE trade = ? AND kind = 'result' ORDER BY position DESC, outcome.rowid DESC"""
-    return each(connection, query, trade)
+    return fetch_all(connection, query, trade)
 
 
 def result_texts_before(
@@ -236,7 +236,7 @@ def result_texts_before(
     """Return the JSON of a trade's results before a position, in order. other: a second id of the trade."""
     query = """SELECT outcome, position, rowid FROM outcome
         WHERE trade IN (?, ?) AND kind = 'result' AND position < ? ORDER BY position, rowid"""
-    return [row[0] for row in each(connection, query, trade, other, position)]
+    return [row[0] for row in fetch_all(connection, query, trade, other, position)]
 
 
 def agreed_texts_before(connection: sqlite3.Connection, trade: str, position: int) -> list[str]:
@@ -244,20 +244,20 @@ def agreed_texts_before(connection: sqlite3.Connection, trade: str, position: in
     query = (
         "SELECT outcome FROM outcome WHERE trade = ? AND kind = 'result' AND status = 'MAGR' AND position < ?"
     )
-    return [text for (text,) in each(connection, query, trade, position)]
+    return [text for (text,) in fetch_all(connection, query, trade, position)]
 
 
 def trades_final_since(connection: sqlite3.Connection, position: int) -> list[str]:
     """Return the trades that have a final result from a position on."""
     query = """SELECT DISTINCT trade FROM outcome JOIN decided USING (position)
         WHERE kind = 'result' AND finality = 'final' AND position >= ? ORDER BY trade"""
-    return [trade for (trade,) in each(connection, query, position)]
+    return [trade for (trade,) in fetch_all(connection, query, position)]
 
 
 def last_status(connection: sqlite3.Connection, trade: str) -> str | None:
     """Return the status of a trade's last result, released or not."""
     query = "SELECT status FROM outcome WHERE trade = ? AND kind = 'result' ORDER BY position DESC LIMIT 1"
-    return next((status for (status,) in each(connection, query, trade)), None)
+    return next((status for (status,) in fetch_all(connection, query, trade)), None)
 
 
 def _results(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[Result]:
@@ -266,4 +266,4 @@ def _results(connection: sqlite3.Connection, query: str, *values: object) -> Ite
 
 def _outcomes(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[AnyOutcome]:
     """Run a query now; parse each row's first column only when it is needed."""
-    return (OUTCOME.validate_json(row[0]) for row in each(connection, query, *values))
+    return (OUTCOME.validate_json(row[0]) for row in fetch_all(connection, query, *values))

@@ -6,16 +6,16 @@ import sqlite3
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from node.store.store import each
+from node.store.store import fetch_all
 
 PARTS_MAX = 1_000
 
-Group = tuple[str, str, str]
+PartGroup = tuple[str, str, str]
 """The key shared by all parts of a message: client, mapping and common name."""
 
 
 @dataclass(frozen=True, slots=True)
-class PartPlace:
+class PartPosition:
     """The position of one part within a client's multi-part message.
 
     key: shared by all its parts. number: 0 for the head. total: the number of parts, without the head.
@@ -28,7 +28,7 @@ class PartPlace:
     total: int
 
     @property
-    def group(self) -> Group:
+    def group(self) -> PartGroup:
         """The client, mapping and key that all parts of the message share."""
         return self.client, self.mapping, self.key
 
@@ -48,7 +48,7 @@ class HeldPart:
     digest: str
 
 
-def hold(connection: sqlite3.Connection, place: PartPlace, raw: int, item: int, reference: str) -> None:
+def hold(connection: sqlite3.Connection, place: PartPosition, raw: int, item: int, reference: str) -> None:
     """Store a part of a multi-part message, replacing an earlier one with the same number."""
     connection.execute(
         "INSERT OR REPLACE INTO part VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
@@ -56,57 +56,57 @@ def hold(connection: sqlite3.Connection, place: PartPlace, raw: int, item: int, 
     )
 
 
-def refuse_head(connection: sqlite3.Connection, group: Group) -> None:
+def reject_head(connection: sqlite3.Connection, group: PartGroup) -> None:
     """Record that a message's block-level part was rejected, so its other parts wait for a valid one."""
     connection.execute("UPDATE part SET awaits_head = 1 WHERE client = ? AND mapping = ? AND key = ?", group)
 
 
-def awaits_head(connection: sqlite3.Connection, group: Group) -> bool:
+def awaits_head(connection: sqlite3.Connection, group: PartGroup) -> bool:
     """Return whether a multi-part message's block-level part was rejected and must be sent again."""
     query = "SELECT MAX(awaits_head) FROM part WHERE client = ? AND mapping = ? AND key = ?"
     return bool(connection.execute(query, group).fetchone()[0])
 
 
-def held_of(connection: sqlite3.Connection, group: Group, number: int | None = None) -> list[HeldPart]:
+def list_held(connection: sqlite3.Connection, group: PartGroup, number: int | None = None) -> list[HeldPart]:
     """Return the stored parts of a message, head first; only part `number` if that is given."""
     query = (
         "SELECT number, total, raw, item, reference, digest FROM part JOIN raw ON raw.id = part.raw"
         " WHERE part.client = ? AND mapping = ? AND key = ? AND number BETWEEN ? AND ? ORDER BY number"
     )
     span = (0, PARTS_MAX) if number is None else (number, number)
-    return [HeldPart(*row) for row in each(connection, query, *group, *span)]
+    return [HeldPart(*row) for row in fetch_all(connection, query, *group, *span)]
 
 
-def held_at(connection: sqlite3.Connection, raw: int, item: int) -> tuple[Group, int] | None:
+def find_held(connection: sqlite3.Connection, raw: int, item: int) -> tuple[PartGroup, int] | None:
     """Return group and part number of message `item` of arrival `raw`; None if it is not held."""
     query = "SELECT client, mapping, key, number FROM part WHERE raw = ? AND item = ?"
     row = connection.execute(query, (raw, item)).fetchone()
     return None if row is None else ((row[0], row[1], row[2]), row[3])
 
 
-def is_whole(connection: sqlite3.Connection, group: Group) -> bool:
+def is_complete(connection: sqlite3.Connection, group: PartGroup) -> bool:
     """Return whether all parts of a message have arrived. The head alone does not give the total."""
     query = "SELECT COUNT(*), MAX(total) FROM part WHERE client = ? AND mapping = ? AND key = ?"
     count, total = connection.execute(query, group).fetchone()
     return bool(total) and count > total
 
 
-def groups_with(connection: sqlite3.Connection, client: str, name: str) -> list[Group]:
+def find_groups(connection: sqlite3.Connection, client: str, name: str) -> list[PartGroup]:
     """Return a client's incomplete messages whose common key, or a part's reference, is `name`."""
     query = "SELECT DISTINCT client, mapping, key FROM part WHERE client = ? AND ? IN (reference, key)"
-    return [(row[0], row[1], row[2]) for row in each(connection, query, client, name)]
+    return [(row[0], row[1], row[2]) for row in fetch_all(connection, query, client, name)]
 
 
-def waiting_since(connection: sqlite3.Connection) -> list[tuple[Group, int]]:
+def list_incomplete(connection: sqlite3.Connection) -> list[tuple[PartGroup, int]]:
     """Return each incomplete message with its latest part's arrival time, in microseconds since 1970."""
     query = (
         "SELECT part.client, mapping, key, MAX(received) FROM part JOIN raw ON raw.id = part.raw"
         " GROUP BY part.client, mapping, key"
     )
-    return [((row[0], row[1], row[2]), row[3]) for row in each(connection, query)]
+    return [((row[0], row[1], row[2]), row[3]) for row in fetch_all(connection, query)]
 
 
-def drop(connection: sqlite3.Connection, group: Group, numbers: Collection[int]) -> None:
+def drop(connection: sqlite3.Connection, group: PartGroup, numbers: Collection[int]) -> None:
     """Delete the stored parts of a message that have these numbers."""
     connection.execute(
         "DELETE FROM part WHERE client = ? AND mapping = ? AND key = ?"
@@ -128,7 +128,7 @@ def is_held(connection: sqlite3.Connection, raw: int) -> bool:
 
 def drop_ordered(connection: sqlite3.Connection, raw: int, source: str) -> None:
     """Drop a part that a restored store still holds, although its whole message is on the ledger."""
-    held = each(
+    held = fetch_all(
         connection, "SELECT part.rowid, item, digest FROM part JOIN raw ON raw.id = raw WHERE raw = ?", raw
     )
     for number, item, digest in held:

@@ -8,9 +8,9 @@ from contextlib import closing
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from node.store.destroyed_rows import destroy
-from node.store.sealed_days import SealedDays
-from node.store.store import OneStatement, each
+from node.store.archived_days import ArchivedDayReader
+from node.store.destroyed_rows import destroy_rows
+from node.store.store import OneStatement, fetch_all
 
 BATCH_MAX = 64
 BATCH_BYTES_MAX = 250_000
@@ -73,8 +73,10 @@ def release_held(connection: sqlite3.Connection, state: str, raw: int | None = N
 
 def read_again(connection: sqlite3.Connection, raw: int) -> None:
     """Queue an arrival to be read again, with its bytes from a sealed day's file if need be."""
-    for (key,) in each(connection, "SELECT sealed_key FROM raw WHERE id = ? AND sealed_key IS NOT NULL", raw):
-        with closing(SealedDays(connection)) as days:
+    for (key,) in fetch_all(
+        connection, "SELECT sealed_key FROM raw WHERE id = ? AND sealed_key IS NOT NULL", raw
+    ):
+        with closing(ArchivedDayReader(connection)) as days:
             row = (days.content("raw", raw, key), raw)
         connection.execute("UPDATE raw SET bytes = ?, sealed_key = NULL WHERE id = ?", row)
     set_state(connection, raw, "stored")
@@ -100,10 +102,10 @@ def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the arrivals listed in the temporary table `gone_raw`, unless other messages still use them."""
     unused = "id NOT IN (SELECT raw FROM submission) AND id NOT IN (SELECT raw FROM part)"
-    destroy(connection, "raw", f"DELETE FROM raw WHERE id IN (SELECT raw FROM gone_raw) AND {unused}")  # noqa: S608 - a constant
+    destroy_rows(connection, "raw", f"DELETE FROM raw WHERE id IN (SELECT raw FROM gone_raw) AND {unused}")  # noqa: S608 - a constant
 
 
-def next_messages(connection: sqlite3.Connection, clients: list[str]) -> list[StoredArrival]:
+def next_unread(connection: sqlite3.Connection, clients: list[str]) -> list[StoredArrival]:
     """Return the next batch of unread arrivals from these clients, limited in count and size."""
     query = (
         "SELECT id, client, digest, bytes FROM raw WHERE state = 'stored'"
@@ -129,12 +131,12 @@ def is_unread(
 ) -> bool:
     """Return whether some of a client's arrivals, up to number `last`, are not read yet."""
     query = "SELECT 1 FROM raw WHERE state = 'stored' AND +client = ? AND id <= ? LIMIT 1 OFFSET ?"
-    return bool(each(connection, query, client, last, more_than))
+    return bool(fetch_all(connection, query, client, last, more_than))
 
 
-def unserved(connection: sqlite3.Connection, clients: list[str]) -> list[tuple[str, int]]:
+def count_unserved(connection: sqlite3.Connection, clients: list[str]) -> list[tuple[str, int]]:
     """Return the number of unread arrivals of each client that is not in `clients`."""
-    return each(
+    return fetch_all(
         connection,
         "SELECT client, COUNT(*) FROM raw WHERE state = 'stored'"
         " AND +client NOT IN (SELECT value FROM json_each(?)) GROUP BY +client",
@@ -145,7 +147,7 @@ def unserved(connection: sqlite3.Connection, clients: list[str]) -> list[tuple[s
 def find(connection: sqlite3.Connection, client: str, origin: str) -> int | None:
     """Return the number of a client's arrival with an origin."""
     query = "SELECT id FROM raw WHERE client = ? AND origin = ?"
-    return next((raw for (raw,) in each(connection, query, client, origin)), None)
+    return next((raw for (raw,) in fetch_all(connection, query, client, origin)), None)
 
 
 def read_column(
@@ -155,11 +157,11 @@ def read_column(
     return connection.execute(f"SELECT {column} FROM raw WHERE id = ?", (raw,)).fetchone()[0]  # noqa: S608 - a literal
 
 
-def contents_of(connection: sqlite3.Connection, source: str, client: str) -> list[tuple[str, bytes]]:
+def read_contents(connection: sqlite3.Connection, source: str, client: str) -> list[tuple[str, bytes]]:
     """Return digest and bytes of the arrival that held a client's message, if the bytes are still there."""
     query = """SELECT digest, bytes FROM submission JOIN raw ON raw.id = submission.raw
         WHERE source = ? AND submission.client = ? AND length(bytes) > 0"""
-    return each(connection, query, source, client)
+    return fetch_all(connection, query, source, client)
 
 
 def contents_with_parts(
@@ -171,7 +173,7 @@ def contents_with_parts(
         UNION ALL SELECT source, digest, bytes FROM submission JOIN raw ON raw.id = submission.raw
         WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = ?1 AND +submission.client = ?2
         AND length(bytes) > 0"""
-    return each(connection, query, source, client)
+    return fetch_all(connection, query, source, client)
 
 
 def rejections_by_origin(
@@ -181,16 +183,16 @@ def rejections_by_origin(
     query = """SELECT origin, state = 'answered' OR EXISTS (
             SELECT 1 FROM said JOIN outcome USING (position) WHERE source = raw.digest AND kind = 'rejection'
         ) FROM raw WHERE client = ? AND origin >= ? AND origin < ?"""
-    return each(connection, query, client, first, end)
+    return fetch_all(connection, query, client, first, end)
 
 
-def containing(
+def find_containing(
     connection: sqlite3.Connection, client: str, text: bytes, first: int
 ) -> list[tuple[int, str, bytes]]:
     """Return number, digest and bytes of arrival `first` and later read ones, if they contain a text."""
     query = """SELECT id, digest, bytes FROM raw WHERE id >= ?1 AND +client = ?2
         AND (id = ?1 OR state <> 'stored') AND instr(bytes, ?3) ORDER BY id"""
-    return each(connection, query, first, client, text)
+    return fetch_all(connection, query, first, client, text)
 
 
 def newest_first(connection: sqlite3.Connection, client: str) -> sqlite3.Cursor:
@@ -201,10 +203,10 @@ def newest_first(connection: sqlite3.Connection, client: str) -> sqlite3.Cursor:
 
 def last_origin(connection: sqlite3.Connection, client: str, raw: int) -> str:
     """Return the name under which the bytes of an arrival were sent last."""
-    ((origin, digest),) = each(connection, "SELECT origin, digest FROM raw WHERE id = ?", raw)
+    ((origin, digest),) = fetch_all(connection, "SELECT origin, digest FROM raw WHERE id = ?", raw)
     query = (
         "SELECT origin FROM raw WHERE id > (SELECT MAX(id) FROM raw) - ? AND +client = ? AND digest = ?"
         " ORDER BY id DESC LIMIT 1"
     )
-    last = each(connection, query, LOOKED_THROUGH_MAX, client, digest)
+    last = fetch_all(connection, query, LOOKED_THROUGH_MAX, client, digest)
     return str(last[0][0] if last else origin)

@@ -37,7 +37,7 @@ CREATE TABLE IF NOT EXISTS part (
 CREATE INDEX IF NOT EXISTS part_raw ON part (raw);
 
 -- The messages of this node's own clients, with their processing state. `said` has their contents. source: digest of
--- the raw bytes. echo: JSON, the fields that answers repeat. fate: the state (node.history.fate). reference: the
+-- the raw bytes. echo: JSON, the fields that answers repeat. fate: the state (node.history.message_state). reference: the
 -- message's own, where this node answered it without the ledger.
 CREATE TABLE IF NOT EXISTS submission (
     source TEXT NOT NULL,
@@ -70,7 +70,7 @@ CREATE TABLE IF NOT EXISTS outbox (
 CREATE INDEX IF NOT EXISTS outbox_attestation ON outbox (id) WHERE kind = 'attestation';
 
 -- This node's blocks that are published and not yet read back from the ledger: at most two, one in each table
--- (node.publishing.under_way). ids: a JSON list of the block's outbox rows.
+-- (node.publishing.unconfirmed_blocks). ids: a JSON list of the block's outbox rows.
 CREATE TABLE IF NOT EXISTS flight (
     one INTEGER PRIMARY KEY CHECK (one = 1),
     seq INTEGER NOT NULL,
@@ -342,7 +342,7 @@ CREATE TABLE IF NOT EXISTS custodian_answer (
     UNIQUE (institution, about, reference)
 ) STRICT;
 
--- What institutions have written into their books of standing details (node.settlement.standing_details), by the id of its
+-- What institutions have written into their books of standing details (node.settlement.ssi), by the id of its
 -- document; and what holds by that. account: empty where a detail is for all.
 CREATE TABLE IF NOT EXISTS standing_change (
     id BLOB PRIMARY KEY,
@@ -357,14 +357,14 @@ CREATE TABLE IF NOT EXISTS standing_detail (
     PRIMARY KEY (institution, account, detail)
 ) STRICT;
 
--- Documents of relationships that this node's keys can open, still sealed (node.sealing.documents).
+-- Documents of relationships that this node's keys can open, still sealed (node.sealing.document_store).
 CREATE TABLE IF NOT EXISTS document (
     id BLOB PRIMARY KEY,
     entry BLOB NOT NULL,
     position INTEGER NOT NULL
 ) STRICT;
 
--- Old days whose messages and ledger blocks lie in files (node.store.sealed_days). digest: SHA-256 of the file, of so many
+-- Old days whose messages and ledger blocks lie in files (node.store.archived_days). digest: SHA-256 of the file, of so many
 -- bytes. key: of its blocks. messages_key: gives the keys of its messages until each has its own. raws, deliveries, blocks:
 -- the last number of each that belongs to the day. entries, root: the ledger's checkpoint after the day.
 CREATE TABLE IF NOT EXISTS sealed_day (
@@ -442,7 +442,7 @@ CREATE TABLE IF NOT EXISTS set_aside (
     state TEXT NOT NULL
 ) STRICT;
 
--- Approvals that this node took and did not carry out, because the trade had changed (node.desk.lapsed).
+-- Approvals that this node took and did not carry out, because the trade had changed (node.desk.lapses).
 CREATE TABLE IF NOT EXISTS lapsed_approval (
     institution TEXT NOT NULL,
     proposal TEXT NOT NULL,

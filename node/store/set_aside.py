@@ -1,7 +1,7 @@
 """Work that an exception has set aside. It is retried at each start of the node, and by `yakujo retry`.
 
 This module alone writes the table `set_aside`. Each kind is retried by the code that has set it aside;
-node.daemon.retrying calls them.
+node.daemon.retries calls them.
 """
 
 import hashlib
@@ -16,7 +16,7 @@ import structlog
 
 from node.store.alarms import active_alarms, clear_alarm
 from node.store.internal_errors import ALARM_PREFIX, describe_error, raise_error_alarm, raise_if_fatal
-from node.store.store import each
+from node.store.store import fetch_all
 
 ALARMS_MAX: Final = 20  # further items share one alarm for each line of code that fails
 REASON_CHARACTERS_MAX: Final = 500
@@ -95,7 +95,7 @@ def set_aside(connection: sqlite3.Connection, item: WorkItem, error: Exception) 
         return
     query = "SELECT 1 FROM set_aside WHERE state = 'waiting' LIMIT 1 OFFSET ?"
     consequence = _CONSEQUENCES.get(item.kind, _UNDELIVERED)
-    if each(connection, query, ALARMS_MAX):
+    if fetch_all(connection, query, ALARMS_MAX):
         log.error("work is set aside", id=item.id, subject=item.subject, error=describe_error(error))
         raise_error_alarm(connection, f"{item.subject}, and others", consequence, error)
     else:
@@ -118,29 +118,29 @@ def savepoint(connection: sqlite3.Connection) -> Iterator[None]:
 
 def list_failed(connection: sqlite3.Connection) -> list[FailedWork]:
     """List all that waits to be retried, the oldest first."""
-    return [_parse(row) for row in each(connection, f"{_SELECT} WHERE state = 'waiting' ORDER BY rowid")]
+    return [_parse(row) for row in fetch_all(connection, f"{_SELECT} WHERE state = 'waiting' ORDER BY rowid")]
 
 
 def list_failed_for(connection: sqlite3.Connection, institution: str) -> list[FailedWork]:
     """List what an institution waits for, the oldest first."""
     query = f"{_SELECT} WHERE state = 'waiting' AND instr(institution, ?) ORDER BY rowid"
-    return [_parse(row) for row in each(connection, query, institution)]
+    return [_parse(row) for row in fetch_all(connection, query, institution)]
 
 
 def list_dismissed(connection: sqlite3.Connection, kind: WorkKind) -> list[WorkItem]:
     """List the items of a kind that an operator has dismissed, the oldest first."""
     query = f"{_SELECT} WHERE state = 'dismissed' AND kind = ? ORDER BY rowid"
-    return [_parse(row).item for row in each(connection, query, kind)]
+    return [_parse(row).item for row in fetch_all(connection, query, kind)]
 
 
 def list_queued(connection: sqlite3.Connection) -> list[WorkItem]:
     """List the messages that are being read again."""
-    return [_parse(row).item for row in each(connection, f"{_SELECT} WHERE state = 'queued'")]
+    return [_parse(row).item for row in fetch_all(connection, f"{_SELECT} WHERE state = 'queued'")]
 
 
 def find_state(connection: sqlite3.Connection, item: WorkItem) -> tuple[str, str] | None:
     """Return an item's state (waiting, queued or dismissed) and its detail; None if it is not set aside."""
-    rows = each(connection, "SELECT state, detail FROM set_aside WHERE id = ?", item.id)
+    rows = fetch_all(connection, "SELECT state, detail FROM set_aside WHERE id = ?", item.id)
     return rows[0] if rows else None
 
 
@@ -164,13 +164,13 @@ def remove(connection: sqlite3.Connection, item: WorkItem) -> bool:
 def remove_destroyed(connection: sqlite3.Connection, gone: str) -> None:
     """Remove the items of a destroyed day. gone: a table of its positions and sources."""
     which = f"source IN (SELECT source FROM {gone}) OR position IN (SELECT position FROM {gone})"  # noqa: S608 - our own words
-    for (name,) in each(connection, f"DELETE FROM set_aside WHERE {which} RETURNING id"):  # noqa: S608 - as above
+    for (name,) in fetch_all(connection, f"DELETE FROM set_aside WHERE {which} RETURNING id"):  # noqa: S608 - as above
         clear_alarm(connection, f"{ALARM_PREFIX}{name}")
 
 
 def clear_other_alarms(connection: sqlite3.Connection) -> None:
     """End the alarms of internal errors that belong to no item. A bug that is still there raises its anew."""
-    kept = {f"{ALARM_PREFIX}{item}" for (item,) in each(connection, "SELECT id FROM set_aside")}
+    kept = {f"{ALARM_PREFIX}{item}" for (item,) in fetch_all(connection, "SELECT id FROM set_aside")}
     for alarm in active_alarms(connection, ALARM_PREFIX):
         if alarm.key not in kept:
             clear_alarm(connection, alarm.key)

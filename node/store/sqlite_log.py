@@ -19,7 +19,7 @@ Sums = tuple[int, int]
 
 
 @dataclass(frozen=True, slots=True)
-class Frame:
+class WalFrame:
     """One page in SQLite's write-ahead log. commit: the store's page count on a commit frame, else 0.
 
     offset: of the page's bytes in the log. is_whole: its checksum is valid.
@@ -32,14 +32,14 @@ class Frame:
 
 
 @dataclass(frozen=True, slots=True)
-class Log:
+class WriteAheadLog:
     """The frames of SQLite's write-ahead log, from its last reset to its last commit frame.
 
     goes_on: whether another transaction follows; determined only where that would prove damage.
     """
 
     has_whole_head: bool
-    frames: tuple[Frame, ...]
+    frames: tuple[WalFrame, ...]
     goes_on: bool
 
     @property
@@ -53,7 +53,7 @@ class Log:
         end = next(n for n, frame in enumerate(self.frames) if n >= broken and frame.commit)
         return self.goes_on or any(frame.is_whole for frame in self.frames[end + 1 :])
 
-    def committed(self) -> tuple[Frame, ...]:
+    def committed_frames(self) -> tuple[WalFrame, ...]:
         """Return the frames up to the last commit that SQLite accepts, or all frames of a damaged log."""
         frames = self.frames
         if not self.is_damaged:
@@ -63,7 +63,7 @@ class Log:
         return frames[:last]
 
 
-def read_log(file: BinaryIO, page_size: int) -> Log | None:
+def read_log(file: BinaryIO, page_size: int) -> WriteAheadLog | None:
     """Parse an SQLite write-ahead log; None if it is empty. Raises OSError.
 
     Uncommitted frames are not read: a large, killed transaction may leave more than fits into memory.
@@ -76,7 +76,7 @@ def read_log(file: BinaryIO, page_size: int) -> Log | None:
     has_whole_head = (
         magic in (_LITTLE_ENDIAN_SUMS, _BIG_ENDIAN_SUMS)
         and size == page_size
-        and (one, other) == _summed(raw[:24], (0, 0), order)
+        and (one, other) == _checksum(raw[:24], (0, 0), order)
     )
     step = _FRAME_HEAD.size + page_size
     heads, known = _heads(file, step, (salts[0], salts[1]) if has_whole_head else None)
@@ -85,13 +85,13 @@ def read_log(file: BinaryIO, page_size: int) -> Log | None:
         """By the sums of the frame before, so that what follows a broken one can be judged by itself."""
         frame = _read(file, _HEAD.size + number * step, step)
         _, _, _, _, *before = heads[number - 1] if number else (0, 0, 0, 0, one, other)
-        sums = _summed(frame[:8], (before[0], before[1]), order)
-        sums = _summed(frame[_FRAME_HEAD.size :], sums, order)
+        sums = _checksum(frame[:8], (before[0], before[1]), order)
+        sums = _checksum(frame[_FRAME_HEAD.size :], sums, order)
         return (*known, *sums) == heads[number][2:]
 
     count = next((n for n in range(len(heads), 0, -1) if heads[n - 1][1]), 0)
     frames = tuple(
-        Frame(
+        WalFrame(
             page=heads[number][0],
             commit=heads[number][1],
             offset=_HEAD.size + number * step + _FRAME_HEAD.size,
@@ -101,7 +101,7 @@ def read_log(file: BinaryIO, page_size: int) -> Log | None:
     )
     is_suspect = not has_whole_head or not all(frame.is_whole for frame in frames)
     goes_on = is_suspect and any(not has_whole_head or is_whole(n) for n in range(count, len(heads)))
-    return Log(has_whole_head, frames, goes_on)
+    return WriteAheadLog(has_whole_head, frames, goes_on)
 
 
 def _heads(file: BinaryIO, step: int, salts: Sums | None) -> tuple[list[tuple[int, ...]], Sums]:
@@ -124,7 +124,7 @@ def _read(file: BinaryIO, at: int, size: int) -> bytes:
     return file.read(size)
 
 
-def _summed(data: bytes, sums: Sums, order: str) -> Sums:
+def _checksum(data: bytes, sums: Sums, order: str) -> Sums:
     """SQLite's checksum of `data`, going on from `sums`; some 20 ms per MB."""
     first, second = sums
     words = iter(struct.unpack(f"{order}{len(data) // 4}I", data))

@@ -10,8 +10,8 @@ from contextlib import ExitStack
 from pathlib import Path
 from types import TracebackType
 
-from node.store.connections import bytes_of
-from node.store.seal import wal_of
+from node.store.connections import open_raw
+from node.store.seal import wal_path
 from node.store.sqlite_log import read_log
 
 PAGE_BYTES = 8_192  # of a new store: more small records that belong together lie in one
@@ -21,7 +21,7 @@ _MAGIC = b"SQLite format 3\x00"
 _HEAD = struct.Struct(">16sH6xI I I I 52xI4x")  # page size, change counter, pages, freelist: first, count
 
 
-class Pages:
+class PageReader:
     """A reader of a possibly damaged SQLite file's pages, numbered from 1.
 
     has_head: the file header is valid. count: the pages present, damaged or not. expected: the pages that the
@@ -30,9 +30,9 @@ class Pages:
 
     def __init__(self, store: Path) -> None:
         self._opened = ExitStack()
-        self._file = self._opened.enter_context(bytes_of(store))
-        has_log = wal_of(store).exists()
-        self._log = self._opened.enter_context(bytes_of(store, wal_of(store))) if has_log else None
+        self._file = self._opened.enter_context(open_raw(store))
+        has_log = wal_path(store).exists()
+        self._log = self._opened.enter_context(open_raw(store, wal_path(store))) if has_log else None
         head = self._file.read(_HEAD.size).ljust(_HEAD.size, b"\x00")
         magic, page_bytes, changed, told, _, _, told_at = _HEAD.unpack(head)
         page_bytes = 65_536 if page_bytes == 1 else page_bytes
@@ -41,7 +41,7 @@ class Pages:
         )
         self.page_bytes = page_bytes if self.has_head else PAGE_BYTES
         log = read_log(self._log, self.page_bytes) if self._log is not None else None
-        frames = log.committed() if log else ()
+        frames = log.committed_frames() if log else ()
         self.log_is_damaged = log is not None and log.is_damaged
         self._newer = {frame.page: frame.offset for frame in frames}
         self._in_file = os.fstat(self._file.fileno()).st_size // self.page_bytes
@@ -50,7 +50,7 @@ class Pages:
         told = told if self.has_head and changed == told_at else 0
         self.expected = frames[-1].commit if frames else told
 
-    def __enter__(self) -> "Pages":
+    def __enter__(self) -> "PageReader":
         return self
 
     def __exit__(
@@ -69,11 +69,11 @@ class Pages:
             return None
         return content if len(content) == self.page_bytes else None
 
-    def missing(self) -> int:
+    def count_missing(self) -> int:
         """Return how many pages are cut off the end of the file."""
         return sum(number not in self._newer for number in range(self._in_file + 1, self.expected + 1))
 
-    def free(self) -> Iterator[int]:
+    def free_pages(self) -> Iterator[int]:
         """Yield the page numbers on the freelist, as far as it is readable. They may hold old rows."""
         head = self.page(1) or b""
         _, _, _, _, trunk, left, _ = _HEAD.unpack(head[: _HEAD.size].ljust(_HEAD.size, b"\x00"))

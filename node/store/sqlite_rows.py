@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 
-from node.store.sqlite_pages import Pages
+from node.store.sqlite_pages import PageReader
 
 ROWID_MAX = 2**63 - 1
 
@@ -20,12 +20,12 @@ _INTEGER_BYTES = {1: 1, 2: 2, 3: 3, 4: 4, 5: 6, 6: 8}  # by serial type
 _FLOAT, _ZERO, _ONE, _BLOB, _TEXT = 7, 8, 9, 12, 13
 
 
-class UnreadableError(ValueError):
+class CorruptPageError(ValueError):
     """The bytes of an SQLite page or record cannot be parsed."""
 
 
 @dataclass(frozen=True, slots=True)
-class Leaf:
+class LeafPage:
     """A page of an SQLite table, with the rows whose ids are above `after` and at most `upto`."""
 
     number: int
@@ -34,7 +34,7 @@ class Leaf:
 
 
 @dataclass(frozen=True, slots=True)
-class Hole:
+class LostRange:
     """A range of row ids, above `after` and up to `upto`, whose pages are unreachable in a damaged table."""
 
     after: int
@@ -42,17 +42,17 @@ class Hole:
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class RawRow:
     """A row parsed directly from an SQLite page. A column that aliases the rowid has the value None."""
 
     id: int
     values: tuple[Value, ...]
 
 
-def leaves(pages: Pages, root: int) -> Iterator[Leaf | Hole]:
-    """Yield a table's leaf pages in row order, and a Hole for each range that damage has cut off."""
+def iter_leaves(pages: PageReader, root: int) -> Iterator[LeafPage | LostRange]:
+    """Yield a table's leaf pages in row order, and a LostRange for each range that damage has cut off."""
     seen: set[int] = set()
-    waiting = [Leaf(root, -ROWID_MAX - 1, ROWID_MAX)]
+    waiting = [LeafPage(root, -ROWID_MAX - 1, ROWID_MAX)]
     while waiting:
         at = waiting.pop()
         kind = _kind(pages, at.number) if at.number not in seen else None
@@ -62,11 +62,11 @@ def leaves(pages: Pages, root: int) -> Iterator[Leaf | Hole]:
             continue
         try:
             waiting += reversed(_below(pages, at, kind))
-        except (UnreadableError, struct.error, IndexError):
-            yield Hole(at.after, at.upto)
+        except (CorruptPageError, struct.error, IndexError):
+            yield LostRange(at.after, at.upto)
 
 
-def find_parentless_pages(pages: Pages) -> set[int]:
+def find_parentless_pages(pages: PageReader) -> set[int]:
     """Return the table pages in use that no other page points to: roots, and pages that damage cut off."""
     is_table, is_excluded = bytearray(pages.count + 1), bytearray(pages.count + 1)
 
@@ -75,37 +75,37 @@ def find_parentless_pages(pages: Pages) -> set[int]:
             if number <= pages.count:
                 is_excluded[number] = True
 
-    exclude(pages.free())
+    exclude(pages.free_pages())
     is_free = bytes(is_excluded)
     for number in range(1, pages.count + 1):
         kind = None if is_free[number] else _kind(pages, number)
         is_table[number] = kind in (_TABLE_LEAF, _TABLE_INSIDE)
         if kind == _TABLE_INSIDE:
-            with suppress(UnreadableError, struct.error, IndexError):
-                exclude(at.number for at in _below(pages, Leaf(number, -ROWID_MAX - 1, ROWID_MAX), kind))
+            with suppress(CorruptPageError, struct.error, IndexError):
+                exclude(at.number for at in _below(pages, LeafPage(number, -ROWID_MAX - 1, ROWID_MAX), kind))
     return {number for number, flag in enumerate(is_table) if flag and not is_excluded[number]}
 
 
-def is_table_leaf(pages: Pages, number: int) -> bool:
+def is_table_leaf(pages: PageReader, number: int) -> bool:
     """Return whether a page's header marks it as a table leaf, which holds rows."""
     return _kind(pages, number) == _TABLE_LEAF
 
 
-def rows_in(pages: Pages, number: int) -> Iterator[Row | None]:
+def read_page_rows(pages: PageReader, number: int) -> Iterator[RawRow | None]:
     """Yield the rows of a leaf page, and None for each unreadable one."""
     page = pages.page(number) or b""
     for cell in _cells(page, number):
         try:
-            size, begin = varint(page, cell)
-            rowid, begin = varint(page, begin)
+            size, begin = read_varint(page, cell)
+            rowid, begin = read_varint(page, begin)
             values = decode_record(_payload(pages, page, begin, size, pages.page_bytes - 35))
-        except (UnreadableError, UnicodeDecodeError, struct.error, IndexError):
+        except (CorruptPageError, UnicodeDecodeError, struct.error, IndexError):
             yield None
         else:
-            yield Row(rowid, values)
+            yield RawRow(rowid, values)
 
 
-def index_entries(pages: Pages, root: int) -> Iterator[tuple[Value, ...]]:
+def index_entries(pages: PageReader, root: int) -> Iterator[tuple[Value, ...]]:
     """Yield the readable entries of an SQLite index, unordered. The last value of each is a rowid."""
     seen, waiting = set[int](), [root]
     largest = (pages.page_bytes - 12) * 64 // 255 - 23
@@ -119,29 +119,29 @@ def index_entries(pages: Pages, root: int) -> Iterator[tuple[Value, ...]]:
         if is_inside:
             waiting += struct.unpack_from(">I", page, _start(number) + 8)
         for at in _cells(page, number):
-            with suppress(UnreadableError, UnicodeDecodeError, struct.error, IndexError):
+            with suppress(CorruptPageError, UnicodeDecodeError, struct.error, IndexError):
                 if is_inside:
                     waiting += struct.unpack_from(">I", page, at)
-                size, begin = varint(page, at + 4 * is_inside)
+                size, begin = read_varint(page, at + 4 * is_inside)
                 yield decode_record(_payload(pages, page, begin, size, largest))
 
 
 def decode_record(payload: bytes) -> tuple[Value, ...]:
-    """Decode the values of an SQLite record. Raises UnreadableError, UnicodeDecodeError or IndexError."""
-    end, at = varint(payload, 0)
+    """Decode the values of an SQLite record. Raises CorruptPageError, UnicodeDecodeError or IndexError."""
+    end, at = read_varint(payload, 0)
     values: list[Value] = []
     begin = end
     while at < end:
-        kind, at = varint(payload, at)
+        kind, at = read_varint(payload, at)
         size = _size(kind)
         values.append(_value(kind, payload[begin : begin + size]))
         begin += size
     if at != end or begin != len(payload):
-        raise UnreadableError
+        raise CorruptPageError
     return tuple(values)
 
 
-def varint(data: bytes, at: int) -> tuple[int, int]:
+def read_varint(data: bytes, at: int) -> tuple[int, int]:
     """Decode an SQLite varint of 1 to 9 bytes; return it and the next offset. Raises IndexError."""
     value = data[at]
     if not value & 0x80:
@@ -156,7 +156,7 @@ def varint(data: bytes, at: int) -> tuple[int, int]:
     return value - (value >> 63 << 64), at + 9
 
 
-def _kind(pages: Pages, number: int) -> int | None:
+def _kind(pages: PageReader, number: int) -> int | None:
     page = pages.page(number) if 1 <= number <= pages.count else None
     return page[_start(number)] if page else None
 
@@ -176,30 +176,30 @@ def _cells(page: bytes, number: int) -> tuple[int, ...]:
     return struct.unpack_from(f">{count}H", page, first)
 
 
-def _below(pages: Pages, at: Leaf, kind: int | None) -> list[Leaf]:
-    """The pages under an inner one. Raises UnreadableError where it is none or contradicts itself."""
+def _below(pages: PageReader, at: LeafPage, kind: int | None) -> list[LeafPage]:
+    """The pages under an inner one. Raises CorruptPageError where it is none or contradicts itself."""
     if kind != _TABLE_INSIDE:
-        raise UnreadableError
+        raise CorruptPageError
     page = pages.page(at.number) or b""
     below, after = [], at.after
     for cell in _cells(page, at.number):
         (child,) = struct.unpack_from(">I", page, cell)
-        upto, _ = varint(page, cell + 4)
-        below.append(Leaf(child, after, upto))
+        upto, _ = read_varint(page, cell + 4)
+        below.append(LeafPage(child, after, upto))
         after = upto
     (last,) = struct.unpack_from(">I", page, _start(at.number) + 8)
-    below.append(Leaf(last, after, at.upto))
+    below.append(LeafPage(last, after, at.upto))
     numbers = {leaf.number for leaf in below}
     if len(numbers) < len(below) or any(leaf.after >= leaf.upto for leaf in below) or min(numbers) < 2:  # noqa: PLR2004 - the first page is a root
-        raise UnreadableError
+        raise CorruptPageError
     return below
 
 
-def _payload(pages: Pages, page: bytes, at: int, size: int, largest: int) -> bytes:
+def _payload(pages: PageReader, page: bytes, at: int, size: int, largest: int) -> bytes:
     """A record that begins at `at`, and goes on on pages of its own. largest: that needs none of them."""
     usable = pages.page_bytes
     if not 0 < size <= usable * pages.count:
-        raise UnreadableError
+        raise CorruptPageError
     least = (usable - 12) * 32 // 255 - 23
     local = size
     if size > largest:
@@ -210,13 +210,13 @@ def _payload(pages: Pages, page: bytes, at: int, size: int, largest: int) -> byt
     while left > 0:
         beyond = pages.page(following) if following else None
         if beyond is None:
-            raise UnreadableError
+            raise CorruptPageError
         parts.append(beyond[4 : 4 + min(left, usable - 4)])
         left -= usable - 4
         following = struct.unpack_from(">I", beyond)[0]
     payload = b"".join(parts)
     if len(payload) != size:
-        raise UnreadableError
+        raise CorruptPageError
     return payload
 
 
@@ -227,7 +227,7 @@ def _size(kind: int) -> int:
     if kind in _INTEGER_BYTES:
         return _INTEGER_BYTES[kind]
     if kind not in (0, _FLOAT, _ZERO, _ONE):
-        raise UnreadableError
+        raise CorruptPageError
     return 8 if kind == _FLOAT else 0
 
 

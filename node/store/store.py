@@ -17,6 +17,7 @@ from typing import Any, TypeVar
 
 import structlog
 
+from node.store.archived_days import read_store
 from node.store.connections import BUSY_SECONDS
 from node.store.file import (
     STORE_FILE,
@@ -28,9 +29,8 @@ from node.store.file import (
     close_store,
     open_store,
 )
-from node.store.seal import Progress, no_progress
-from node.store.sealed_days import read_store
-from node.store.turn import Turn
+from node.store.seal import ProgressCallback, no_progress
+from node.store.write_lock import WriteLock
 
 __all__ = [
     "STORE_FILE",
@@ -44,20 +44,20 @@ __all__ = [
     "StoreVersionError",
     "close_store",
     "drop_setting",
-    "each",
-    "keep_setting",
+    "fetch_all",
     "open_store",
+    "read_setting",
     "read_store",
-    "setting",
+    "save_setting",
     "settings_matching",
 ]
 
 Result = TypeVar("Result")
 Job = Callable[[sqlite3.Connection], Result]
 
-Waiting = tuple[Job[Any], "asyncio.Future[Any]"]
+PendingJob = tuple[Job[Any], "asyncio.Future[Any]"]
 """A job and the future of its caller."""
-End = tuple["asyncio.Future[Any]", Any, BaseException | None]
+JobResult = tuple["asyncio.Future[Any]", Any, BaseException | None]
 """A caller's future, and what its job returned or raised."""
 
 JOBS_PER_COMMIT_MAX = 256
@@ -84,14 +84,14 @@ class Store:
     progress: called from another thread while the file is verified on opening and closing.
     """
 
-    def __init__(self, path: Path, progress: Progress = no_progress) -> None:
+    def __init__(self, path: Path, progress: ProgressCallback = no_progress) -> None:
         self._path = path
         self._progress = progress
         self._is_closed = False
         self._handing_over = threading.Lock()
         self._damage: StoreDamagedError | None = None
-        self._turn = Turn(path.parent)
-        self._jobs: SimpleQueue[Waiting | None] = SimpleQueue()
+        self._turn = WriteLock(path.parent)
+        self._jobs: SimpleQueue[PendingJob | None] = SimpleQueue()
         self._connection: sqlite3.Connection | None = None
         self._reader: sqlite3.Connection | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -122,7 +122,7 @@ class Store:
         """
         return await self._done(job)
 
-    async def empty_log(self) -> bool:
+    async def truncate_wal(self) -> bool:
         """Checkpoint and truncate the write-ahead log, and return whether that succeeded.
 
         Deleted data stays in the log until then. A reader of an older snapshot prevents it. Raises as `write`
@@ -146,7 +146,7 @@ class Store:
             raise told from error
 
     @property
-    def is_waited_for(self) -> bool:
+    def has_waiting_jobs(self) -> bool:
         """Whether other jobs are queued, so that a running job can decide to finish early."""
         return not self._jobs.empty()
 
@@ -180,11 +180,11 @@ class Store:
         while (batch := self._batch()) is not None:
             self._work_off(batch)
 
-    def _work_off(self, batch: list[Waiting]) -> None:
+    def _work_off(self, batch: list[PendingJob]) -> None:
         self._do(self._commit, [each for each in batch if each[0] is not _empty_log])
         self._do(self._empty, [each for each in batch if each[0] is _empty_log])
 
-    def _batch(self) -> list[Waiting] | None:
+    def _batch(self) -> list[PendingJob] | None:
         first = self._jobs.get()
         if first is None:
             return None
@@ -197,11 +197,11 @@ class Store:
             batch.append(following)
         return batch
 
-    def _do(self, work: Callable[[list[Waiting]], list[End]], batch: list[Waiting]) -> None:
+    def _do(self, work: Callable[[list[PendingJob]], list[JobResult]], batch: list[PendingJob]) -> None:
         """Run a batch under the write lock and resolve its futures. A failure here fails them all."""
         if not batch:
             return
-        ends: list[End]
+        ends: list[JobResult]
         try:
             if self._damage is not None:
                 raise self._damage
@@ -214,7 +214,7 @@ class Store:
         with suppress(RuntimeError):  # the loop may have been closed meanwhile: nobody waits any more
             self._loop.call_soon_threadsafe(_settle, ends)
 
-    def _commit(self, batch: list[Waiting]) -> list[End]:
+    def _commit(self, batch: list[PendingJob]) -> list[JobResult]:
         """Run the jobs in one transaction."""
         assert self._connection is not None
         self._connection.execute("BEGIN IMMEDIATE")
@@ -227,13 +227,13 @@ class Store:
             raise
         return ends
 
-    def _empty(self, batch: list[Waiting]) -> list[End]:
+    def _empty(self, batch: list[PendingJob]) -> list[JobResult]:
         """Empty the log once, for all who wait for it."""
         assert self._connection is not None
         is_empty = _empty_log(self._connection)
         return [(future, is_empty, None) for _, future in batch]
 
-    def _run(self, job: Job[Any], future: "asyncio.Future[Any]", *, is_first: bool) -> End:
+    def _run(self, job: Job[Any], future: "asyncio.Future[Any]", *, is_first: bool) -> JobResult:
         """Run a job, and roll back its writes if it fails.
 
         A savepoint makes SQLite copy every page that it changes. The transaction's first job, often the only
@@ -246,7 +246,7 @@ class Store:
         try:
             result = job(self._connection)
         except Exception as error:
-            told = self._told(error)
+            told = self._convert_error(error)
             if isinstance(told, StoreDamagedError) or not self._connection.in_transaction:
                 # The whole transaction is rolled back, here or by SQLite after a full or failing disk.
                 raise told if isinstance(told, StoreError) else self._given_up() from error
@@ -261,7 +261,7 @@ class Store:
             self._connection.execute("RELEASE job")
         return future, result, None
 
-    def _told(self, error: Exception) -> Exception:
+    def _convert_error(self, error: Exception) -> Exception:
         """Convert a job's exception into the one that its caller receives."""
         if isinstance(error, sqlite3.Error):
             told = as_store_error(self._path, "written", error)
@@ -295,7 +295,7 @@ class Store:
 
 
 def _empty_log(connection: sqlite3.Connection) -> bool:
-    """See Store.empty_log; no transaction may be under way."""
+    """See Store.truncate_wal; no transaction may be under way."""
     connection.execute(f"PRAGMA busy_timeout = {READERS_SECONDS * 1000:.0f}")
     try:
         busy, *_ = connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
@@ -304,7 +304,7 @@ def _empty_log(connection: sqlite3.Connection) -> bool:
         connection.execute(f"PRAGMA busy_timeout = {BUSY_SECONDS * 1000:.0f}")
 
 
-def _settle(ends: list[End]) -> None:
+def _settle(ends: list[JobResult]) -> None:
     for future, result, error in ends:
         if future.done():
             continue
@@ -314,7 +314,7 @@ def _settle(ends: list[End]) -> None:
             future.set_exception(error)
 
 
-def setting(connection: sqlite3.Connection, name: str) -> str | None:
+def read_setting(connection: sqlite3.Connection, name: str) -> str | None:
     """Return the value stored under `name` in the store's key-value table; None if there is none."""
     row = connection.execute("SELECT value FROM setting WHERE name = ?", (name,)).fetchone()
     return row[0] if row is not None else None
@@ -322,10 +322,12 @@ def setting(connection: sqlite3.Connection, name: str) -> str | None:
 
 def settings_matching(connection: sqlite3.Connection, pattern: str) -> dict[str, str]:
     """Return the values whose names match a GLOB pattern, in the order of the names."""
-    return dict(each(connection, "SELECT name, value FROM setting WHERE name GLOB ? ORDER BY name", pattern))
+    return dict(
+        fetch_all(connection, "SELECT name, value FROM setting WHERE name GLOB ? ORDER BY name", pattern)
+    )
 
 
-def keep_setting(connection: sqlite3.Connection, name: str, value: str) -> None:
+def save_setting(connection: sqlite3.Connection, name: str, value: str) -> None:
     """Store `value` under `name` in the store's key-value table."""
     connection.execute(
         "INSERT INTO setting VALUES (?, ?) ON CONFLICT (name) DO UPDATE SET value = excluded.value",
@@ -338,7 +340,7 @@ def drop_setting(connection: sqlite3.Connection, name: str) -> None:
     connection.execute("DELETE FROM setting WHERE name = ?", (name,))
 
 
-def each(connection: sqlite3.Connection, query: str, *values: object) -> list[Any]:
+def fetch_all(connection: sqlite3.Connection, query: str, *values: object) -> list[Any]:
     """Run a query, close its cursor and return all rows."""
     with closing(connection.execute(query, values)) as cursor:
         return cursor.fetchall()

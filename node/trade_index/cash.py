@@ -11,7 +11,7 @@ from adapters.errors import YakujoError
 from canonical.amounts import difference, plain, total
 from canonical.contracts.facade import account_of
 from canonical.identifiers import FundAccount
-from node.store.store import each
+from node.store.store import fetch_all
 
 DAYS_MAX = 100  # per query
 
@@ -49,7 +49,7 @@ class DateRange:
 
 
 @dataclass(frozen=True, slots=True)
-class Sums:
+class CashTotals:
     """The total payments and receipts of some trades.
 
     unstated: the number of those trades for which neither side has stated an amount.
@@ -65,16 +65,16 @@ class Sums:
         """Receipts minus payments."""
         return difference(self.receives, self.pays)
 
-    def __add__(self, other: "Sums") -> "Sums":
-        return Sums(
+    def __add__(self, other: "CashTotals") -> "CashTotals":
+        return CashTotals(
             total([self.pays, other.pays]),
             total([self.receives, other.receives]),
             self.trades + other.trades,
             self.unstated + other.unstated,
         )
 
-    def __sub__(self, part: "Sums") -> "Sums":
-        return Sums(
+    def __sub__(self, part: "CashTotals") -> "CashTotals":
+        return CashTotals(
             difference(self.pays, part.pays),
             difference(self.receives, part.receives),
             self.trades - part.trades,
@@ -95,14 +95,14 @@ class CashLine:
     investor: str
     account: FundAccount
     currency: str
-    agreed: Sums
-    open: Sums
-    theirs: Sums = Sums()
-    instructed: Sums = Sums()
-    settled: Sums = Sums()
+    agreed: CashTotals
+    open: CashTotals
+    theirs: CashTotals = CashTotals()
+    instructed: CashTotals = CashTotals()
+    settled: CashTotals = CashTotals()
 
 
-class Cash:
+class CashWriter:
     """Buffer of changes to the index's cash totals, which are written together."""
 
     def __init__(self, index: sqlite3.Connection) -> None:
@@ -147,22 +147,22 @@ class Cash:
             self._changes[place] = paid, received, trades + one, unstated
 
 
-def cash_lines(
+def read_cash_lines(
     index: sqlite3.Connection, institution: str, settles: DateRange, funds: AbstractSet[str] | None
 ) -> list[CashLine]:
     """Read an institution's cash totals by day, fund and currency. Raises TooManyDaysError."""
     if (settles.last - settles.first).days >= DAYS_MAX:
         raise TooManyDaysError(f"at most {DAYS_MAX} days at once: ask for fewer")
-    found: dict[tuple[int, str, str, str], dict[str, Sums]] = {}
+    found: dict[tuple[int, str, str, str], dict[str, CashTotals]] = {}
     days = settles.first.toordinal(), settles.last.toordinal()
-    for day, investor, account, currency, standing, *sums in each(index, _LINES, *days, institution):
+    for day, investor, account, currency, standing, *sums in fetch_all(index, _LINES, *days, institution):
         if funds is not None and account_of(account).code not in funds:
             continue
         paid, received, trades, unstated = sums
         if investor != institution:  # a broker receives what the fund pays
             paid, received = received, paid
-        line = found.setdefault((day, investor, account, currency), dict.fromkeys(_STANDINGS, Sums()))
-        line[standing] += Sums(Decimal(paid), Decimal(received), trades, unstated)
+        line = found.setdefault((day, investor, account, currency), dict.fromkeys(_STANDINGS, CashTotals()))
+        line[standing] += CashTotals(Decimal(paid), Decimal(received), trades, unstated)
     return [
         CashLine(date.fromordinal(day), investor, account_of(account), currency, **sums)
         for (day, investor, account, currency), sums in found.items()

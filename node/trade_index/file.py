@@ -12,7 +12,7 @@ from pathlib import Path
 
 from adapters.errors import YakujoError
 from node.base.exit_codes import TRY_AGAIN
-from node.store.connections import BUSY_SECONDS, Connection, connect, denied
+from node.store.connections import BUSY_SECONDS, StoreConnection, connect, find_permission_problem
 
 INDEX_FILE = "trades.index"  # in the data folder
 LAYOUT = 17  # of schema.sql: raise it with every change there or of what is written
@@ -51,12 +51,12 @@ class IndexFile:
         except sqlite3.Error as error:
             if not is_damage(error):
                 raise IndexUnusableError(f"{self._path} cannot be used: {error}") from error
-            self.make_anew()
+            self.recreate()
             text = f"{self._path} was damaged and is made anew: ask again in a moment"
             raise IndexUnusableError(text) from error
 
     @contextmanager
-    def one_moment(self) -> Iterator[None]:
+    def snapshot(self) -> Iterator[None]:
         """Hold a read transaction, so that all queries within it see one snapshot."""
         with self.open() as index:
             index.execute("BEGIN")
@@ -66,7 +66,7 @@ class IndexFile:
             if self._connection.in_transaction:  # false if the file was recreated
                 self._connection.execute("ROLLBACK")
 
-    def make_anew(self) -> None:
+    def recreate(self) -> None:
         """Replace the index file with an empty one."""
         self._connection.close()
         delete_index(self._path)
@@ -79,7 +79,7 @@ class IndexFile:
             return False
         return self._connection.store == (found.st_dev, found.st_ino)
 
-    def _opened(self) -> Connection:
+    def _opened(self) -> StoreConnection:
         try:
             try:
                 return _opened(self._path)
@@ -89,7 +89,7 @@ class IndexFile:
                 delete_index(self._path)
                 return _opened(self._path)
         except (OSError, sqlite3.Error) as error:
-            why = denied(self._path) or f"{self._path} cannot be opened: {error}"
+            why = find_permission_problem(self._path) or f"{self._path} cannot be opened: {error}"
             raise IndexUnusableError(why) from error
 
 
@@ -99,7 +99,7 @@ def is_damage(error: sqlite3.Error) -> bool:
 
 
 @contextmanager
-def writing(index: sqlite3.Connection) -> Iterator[None]:
+def write_transaction(index: sqlite3.Connection) -> Iterator[None]:
     """Run the enclosed writes to the index in one transaction, rolled back on error."""
     index.execute("BEGIN IMMEDIATE")
     try:
@@ -111,7 +111,7 @@ def writing(index: sqlite3.Connection) -> Iterator[None]:
         raise
 
 
-def empty(index: sqlite3.Connection) -> None:
+def reset_tables(index: sqlite3.Connection) -> None:
     """Drop and recreate the index's tables. Call it within a transaction."""
     names = index.execute("SELECT name FROM sqlite_master WHERE type = 'table'").fetchall()
     for (name,) in names:
@@ -121,13 +121,13 @@ def empty(index: sqlite3.Connection) -> None:
     index.execute(f"PRAGMA user_version = {LAYOUT}")
 
 
-def note_trace(index: sqlite3.Connection) -> None:
+def schedule_purge(index: sqlite3.Connection) -> None:
     """Have deleted data erased from the text index and, later, the log. Call it in a transaction."""
     index.execute("INSERT INTO letters (letters) VALUES ('optimize')")  # or they stay until a merge
     index.execute("INSERT OR REPLACE INTO mark VALUES ('trace', '')")
 
 
-def leave_no_trace(index: sqlite3.Connection) -> None:
+def purge_log(index: sqlite3.Connection) -> None:
     """Truncate the write-ahead log if it may hold deleted data; if it is busy, retry next time."""
     if index.execute("SELECT 1 FROM mark WHERE name = 'trace'").fetchone() is None:
         return
@@ -143,7 +143,7 @@ def delete_index(path: Path) -> None:
         name.unlink(missing_ok=True)
 
 
-def _opened(path: Path) -> Connection:
+def _opened(path: Path) -> StoreConnection:
     with ExitStack() as stack:
         _make(path)
         index = stack.enter_context(closing(connect(path)))
@@ -154,9 +154,9 @@ def _opened(path: Path) -> Connection:
         index.execute("PRAGMA temp_store = MEMORY")
         index.execute(f"PRAGMA cache_size = -{_CACHE_KIB}")
         if _layout(index) != LAYOUT:
-            with writing(index):
+            with write_transaction(index):
                 if _layout(index) != LAYOUT:  # another process may have been quicker
-                    empty(index)
+                    reset_tables(index)
         stack.pop_all()
         return index
 

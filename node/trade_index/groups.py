@@ -11,7 +11,7 @@ from canonical.result import TradeStatus
 from node.history.trade_results import has_cancellation
 from node.inspection.half_outline import HalfOutline, read_halves
 from node.inspection.trade_summary import StoredTrade, read_trade, read_trades
-from node.trade_index.heard import ToldAt
+from node.trade_index.outcome_batch import ResultKey
 
 _ROWS_OF_HALVES = """
     SELECT half.id, number, shown.id, other, relationship, trade_date, settlement_date, status, isin,
@@ -23,20 +23,22 @@ _ROWS_OF_HALVES = """
 Row = tuple[Any, ...]
 
 
-class Group(NamedTuple):
+class HalfGroup(NamedTuple):
     """Halves (sides of trades) that are or were paired, with their index rows and current trades."""
 
     halves: AbstractSet[str]
     before: dict[int, Row]  # the index's rows of their trades, by number
     trades: list[StoredTrade]  # their trades as the store has them now
 
-    def list_agreed(self) -> list[ToldAt]:
+    def list_agreed(self) -> list[ResultKey]:
         """List the agreed trades, each with the position of its last result."""
         agreed = (trade for trade, _ in self.trades if trade.status is TradeStatus.MATCH_AGREED)
         return [(trade.id, trade.changed) for trade in agreed if trade.changed is not None]
 
 
-def read_groups(index: sqlite3.Connection, store: sqlite3.Connection, names: Iterable[str]) -> list[Group]:
+def read_groups(
+    index: sqlite3.Connection, store: sqlite3.Connection, names: Iterable[str]
+) -> list[HalfGroup]:
     """Read the trades of some halves, and of all that these are or were paired with."""
     found = list(_connect(index, store, names))
     pairs = [pair for halves, _ in found for pair in _pairs(halves)]
@@ -45,7 +47,7 @@ def read_groups(index: sqlite3.Connection, store: sqlite3.Connection, names: Ite
         if has_cancellation(store, name) and (cancelled := read_trade(store, name)) is not None:
             trades[name] = cancelled
     return [
-        Group(halves.keys(), before, [trades[name] for name in halves if name in trades])
+        HalfGroup(halves.keys(), before, [trades[name] for name in halves if name in trades])
         for halves, before in found
     ]
 

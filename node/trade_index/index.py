@@ -19,19 +19,19 @@ from types import TracebackType
 from typing import Any, NamedTuple
 
 from canonical.result import TradeStatus
+from node.inspection.store_reader import StoreReader
 from node.inspection.trade_summary import OPEN
-from node.inspection.view import View
-from node.store.store import each
-from node.trade_index.apart import apart, counted_once
-from node.trade_index.asked import TRADES_MAX, Search
-from node.trade_index.cash import CashLine, DateRange, cash_lines
+from node.store.store import fetch_all
+from node.trade_index.cash import CashLine, DateRange, read_cash_lines
 from node.trade_index.file import INDEX_FILE, IndexFile, IndexUnusableError
-from node.trade_index.following import catch_up
-from node.trade_index.listing import COLUMNS, indexed_trade
-from node.trade_index.news import News, NewTrade
+from node.trade_index.index_update import catch_up
+from node.trade_index.near_matches import deduplicate_cash, filter_near_matched
+from node.trade_index.pending_updates import PendingTrade, PendingUpdates
+from node.trade_index.row_conversion import COLUMNS, trade_from_row
 from node.trade_index.rows import PLACES
-from node.trade_index.searching import Found, search, unknown
-from node.trade_index.trades import Filled, IndexedTrade
+from node.trade_index.search_query import TRADES_MAX, SearchQuery
+from node.trade_index.trade_search import SearchPage, find_unknown_words, search
+from node.trade_index.trades import IndexedTrade, IndexProgress
 
 _OF_INSTITUTION = "relationship IN (SELECT relationship FROM relationship WHERE ?1 IN (broker, investor))"
 LATE_DAYS_MAX = 10  # days that an overdue trade stays listed
@@ -56,13 +56,14 @@ class _OpenTrades(NamedTuple):
 class TradeIndex:
     """The searchable index of a node's trades, created if missing. Not thread-safe.
 
-    waits: the caller will poll again soon, so recent changes may be deferred (node.trade_index.news).
+    waits: the caller will poll again soon, so recent changes may be deferred
+    (node.trade_index.pending_updates).
     """
 
     def __init__(self, data_folder: Path, *, waits: bool = False) -> None:
         self._file = IndexFile(data_folder / INDEX_FILE)
-        self._kept_news = News(waits=waits)
-        self._news: News | None = None  # set within with_news
+        self._kept_news = PendingUpdates(waits=waits)
+        self._news: PendingUpdates | None = None  # set within with_pending
         self._open: dict[tuple[str, date], _OpenTrades] = {}  # least recently used first
         self._known: dict[str, dict[Any, IndexedTrade]] = {}  # by their rows, of each kind's last list
 
@@ -78,7 +79,7 @@ class TradeIndex:
         """Close the index file."""
         self._file.close()
 
-    def catch_up(self, view: View, seconds_max: float) -> Filled:
+    def catch_up(self, view: StoreReader, seconds_max: float) -> IndexProgress:
         """Update the index from the store, newest changes first, for about `seconds_max`."""
         with suppress(IndexUnusableError), self._file.open() as index:
             return catch_up(index, view, seconds_max)
@@ -86,14 +87,14 @@ class TradeIndex:
             return catch_up(index, view, seconds_max)
 
     @contextmanager
-    def with_news(self, view: View, seconds_max: float) -> Iterator[Filled]:
+    def with_pending(self, view: StoreReader, seconds_max: float) -> Iterator[IndexProgress]:
         """Within the block, make open-trade lists and counts include changes not yet in the file.
 
         Small updates stay in memory, so searches, cash totals and full lists do not see them.
         """
-        filled = Filled(None)
+        filled = IndexProgress(None)
         for is_written in (False, True):
-            with self._file.one_moment():
+            with self._file.snapshot():
                 self._news = self._look(view)
                 try:
                     if self._news is not None or is_written:
@@ -103,14 +104,14 @@ class TradeIndex:
                     self._news = None
             filled = self.catch_up(view, seconds_max)
 
-    def _look(self, view: View) -> News | None:
+    def _look(self, view: StoreReader) -> PendingUpdates | None:
         """Refresh the pending changes; None if the file must be updated first."""
         with suppress(IndexUnusableError), self._file.open() as index:
-            if self._kept_news.look(index, view):
+            if self._kept_news.refresh(index, view):
                 return self._kept_news
         return None
 
-    def of_day(self, institution: str, day: date, *, only_open: bool) -> list[IndexedTrade]:
+    def list_day(self, institution: str, day: date, *, only_open: bool) -> list[IndexedTrade]:
         """List a trade date's trades, latest first. The open ones are cached until one changes."""
         where = f"trade_date = ?2 AND {_OF_INSTITUTION}"
         if not only_open:
@@ -137,7 +138,7 @@ class TradeIndex:
         found = Counter[TradeStatus]()
         for status, count in self._rows(query, institution, day.toordinal()):
             found[TradeStatus(status)] += count
-        for status, more in self._news.counted(institution, day) if self._news is not None else ():
+        for status, more in self._news.count_changes(institution, day) if self._news is not None else ():
             found[TradeStatus(status)] += more
         return +found
 
@@ -150,14 +151,14 @@ class TradeIndex:
             written, institution, lambda one: one.trade.trade_date < day and one.trade.is_open
         )[:limit]
 
-    def every_open(self, institution: str) -> list[IndexedTrade]:
+    def list_open(self, institution: str) -> list[IndexedTrade]:
         """The open trades of all trade dates, the latest first."""
         written = self._written(
             f"trade_date <= ?2 AND {_IS_OPEN} AND {_OF_INSTITUTION}", institution, date.max
         )
         return self._joined(written, institution, lambda one: one.trade.is_open)
 
-    def failing(self, institution: str, day: date) -> list[IndexedTrade]:
+    def list_failing(self, institution: str, day: date) -> list[IndexedTrade]:
         """List agreed trades that would fail to settle, the latest first.
 
         Covers the trade date `day`, and earlier trades unless due over LATE_DAYS_MAX days before it.
@@ -199,7 +200,7 @@ class TradeIndex:
         found = (date.fromordinal(day) for day in sorted(days))
         return (day for day in found if self.counted(institution, day))
 
-    def a_position(self, institution: str, counterparty: str, day: date) -> int | None:
+    def find_position(self, institution: str, counterparty: str, day: date) -> int | None:
         """Return the ledger position of any trade between two institutions on a trade date, or None."""
         between = (
             "trade_date = ?3 AND relationship IN (SELECT relationship FROM "
@@ -209,20 +210,20 @@ class TradeIndex:
         rows = self._rows(query, institution, counterparty, day.toordinal())
         if rows or self._news is None:
             return rows[0][0] if rows else None
-        return self._news.a_position(day, institution, counterparty)
+        return self._news.find_position(day, institution, counterparty)
 
-    def search(self, institution: str, asked: Search) -> Found:
-        """Return a page of trades that match a query, latest first. Raises SearchRefusedError."""
+    def search(self, institution: str, asked: SearchQuery) -> SearchPage:
+        """Return a page of trades that match a query, latest first. Raises SearchLimitError."""
         with self._file.open() as index:
             return search(index, institution, asked)
 
     def unknown(self, institution: str, words: Iterable[str]) -> tuple[str, ...]:
         """Return the search words that match none of the institution's trades."""
         with self._file.open() as index:
-            return tuple(unknown(index, institution, words))
+            return tuple(find_unknown_words(index, institution, words))
 
-    def every(self, institution: str, asked: Search) -> Iterator[IndexedTrade]:
-        """Yield all trades that match a query, for an export. Raises SearchRefusedError."""
+    def search_all(self, institution: str, asked: SearchQuery) -> Iterator[IndexedTrade]:
+        """Yield all trades that match a query, for an export. Raises SearchLimitError."""
         before = asked.before
         while True:
             found = self.search(institution, replace(asked, before=before, limit=TRADES_MAX))
@@ -238,33 +239,37 @@ class TradeIndex:
         funds: the only account codes that the user may see; None for all.
         """
         with self._file.open() as index:
-            return cash_lines(index, institution, settles, funds)
+            return read_cash_lines(index, institution, settles, funds)
 
-    def cash_counted_once(self, view: View, institution: str, settles: DateRange) -> list[CashLine]:
+    def deduplicated_cash(self, view: StoreReader, institution: str, settles: DateRange) -> list[CashLine]:
         """Return the cash totals of all funds, counting two trades that nearly match as one."""
         with self._file.open() as index:
-            return counted_once(index, view, institution, cash_lines(index, institution, settles, None))
+            return deduplicate_cash(
+                index, view, institution, read_cash_lines(index, institution, settles, None)
+            )
 
-    def apart(self, view: View, institution: str, among: AbstractSet[str]) -> frozenset[str]:
+    def filter_near_matched(
+        self, view: StoreReader, institution: str, among: AbstractSet[str]
+    ) -> frozenset[str]:
         """Return the ids in `among` of unmatched trades that have a probable counterpart."""
         with self._file.open() as index:
-            return apart(index, view, institution, among)
+            return filter_near_matched(index, view, institution, among)
 
     def _written(self, where: str, institution: str, day: date, limit: int = -1) -> dict[int, IndexedTrade]:
         """Trades of the file by number, the latest first."""
         query = f"{_TRADES} WHERE {where} ORDER BY +number DESC LIMIT {limit:d}"  # +: by the index on days
         rows, known = self._rows(query, institution, day.toordinal()), self._known.pop(where, {})
-        found = {row: known.get(row) or indexed_trade(row) for row in rows}
+        found = {row: known.get(row) or trade_from_row(row) for row in rows}
         if len(found) <= KEPT_MAX:
             self._known[where] = found
         return {row[0]: trade for row, trade in found.items()}
 
     def _joined(
-        self, written: dict[int, IndexedTrade], institution: str, fits: Callable[[NewTrade], bool]
+        self, written: dict[int, IndexedTrade], institution: str, fits: Callable[[PendingTrade], bool]
     ) -> list[IndexedTrade]:
         """Merge pending changes into a list from the file."""
-        return list(written.values()) if self._news is None else self._news.joined(written, institution, fits)
+        return list(written.values()) if self._news is None else self._news.merge(written, institution, fits)
 
     def _rows(self, query: str, *values: object) -> list[Any]:
         with self._file.open() as index:
-            return each(index, query, *values)
+            return fetch_all(index, query, *values)

@@ -4,20 +4,20 @@ import sqlite3
 from collections.abc import Iterator
 
 from node.network.network_file import Network
-from node.store.store import each
-from node.trade_index.folded import folded
+from node.store.store import fetch_all
+from node.trade_index.text_folding import fold_text
 
 SECURITY, INSTITUTION, FUND = "security", "institution", "fund"
 LETTERS_MIN = 2  # of a part of a name: 日産
 
 
-def keep_names(index: sqlite3.Connection, network: Network) -> None:
+def write_names(index: sqlite3.Connection, network: Network) -> None:
     """Replace the index's names with the current master data. Call it within a transaction."""
     index.execute("DELETE FROM called")
     index.executemany("INSERT INTO called VALUES (?, ?, ?)", _names(network))
 
 
-def named(index: sqlite3.Connection, kind: str, text: str) -> list[str]:
+def resolve_name(index: sqlite3.Connection, kind: str, text: str) -> list[str]:
     """Return the codes that a text names: a fund by a whole alias, others by part of a name."""
     if kind == FUND:
         looked_for = f"\n{text}\n"
@@ -26,7 +26,7 @@ def named(index: sqlite3.Connection, kind: str, text: str) -> list[str]:
     else:
         return []
     query = "SELECT DISTINCT means FROM called WHERE kind = ? AND instr(name, ?) > 0"
-    return [means for (means,) in each(index, query, kind, looked_for)]
+    return [means for (means,) in fetch_all(index, query, kind, looked_for)]
 
 
 def _names(network: Network) -> Iterator[tuple[str, str, str]]:
@@ -44,4 +44,4 @@ def _names(network: Network) -> Iterator[tuple[str, str, str]]:
 
 
 def _joined(*names: str | None) -> str:
-    return folded("\n{}\n".format("\n".join(name for name in names if name)))
+    return fold_text("\n{}\n".format("\n".join(name for name in names if name)))

@@ -15,11 +15,11 @@ from pydantic_core import to_json
 from canonical.amounts import plain
 from canonical.result import TradeStatus
 from node.inspection.trade_summary import OPEN
-from node.store.store import each
-from node.trade_index.cash import Cash
-from node.trade_index.groups import Group, Row, read_groups
-from node.trade_index.heard import ToldAt
-from node.trade_index.stored_trade import IndexEntry, read_entries
+from node.store.store import fetch_all
+from node.trade_index.cash import CashWriter
+from node.trade_index.groups import HalfGroup, Row, read_groups
+from node.trade_index.index_entry import IndexEntry, read_entries
+from node.trade_index.outcome_batch import ResultKey
 
 PLACES = 65_536  # row numbers reserved per ledger position
 PARTS = 10_000  # fixed-point scale of quantities and amounts
@@ -55,7 +55,7 @@ _HIGHEST_AT = f"""
 """  # noqa: S608 - our own words
 
 
-class Rows:
+class TradeRowWriter:
     """Writer of the index's trade rows, each once. last: the rowid of the store's last outcome.
 
     `finish` writes the search words at the end of the transaction, since trade order is cheapest.
@@ -66,7 +66,7 @@ class Rows:
         self._store = store
         self._last = last
         self._relationships: dict[tuple[str, str], int] = {}
-        self._cash = Cash(index)
+        self._cash = CashWriter(index)
         self._counts = Counter[tuple[int, int, str]]()  # trades that are more or fewer now
         self._done: set[str] = set()  # halves whose trades are written
         self._new: dict[str, list[Row]] = {query: [] for query in (_NEW, _NEW_SHOWN, _NEW_HALF)}
@@ -74,13 +74,13 @@ class Rows:
         self._forgotten: dict[int, str] = {}
         self._last_at: dict[int, int | None] = {}  # the last number at a position
 
-    def has(self, names: Iterable[str], outcome: int) -> set[str]:
+    def filter_current(self, names: Iterable[str], outcome: int) -> set[str]:
         """Return the halves whose trades were indexed at or after the given outcome rowid."""
         return {name for (name,) in self._index.execute(_SEEN, (json.dumps(list(names)), outcome))}
 
-    def write(self, names: Iterable[str]) -> set[ToldAt]:
+    def write(self, names: Iterable[str]) -> set[ResultKey]:
         """Rewrite the trades that these halves belong or belonged to, and return the agreed ones."""
-        agreed = set[ToldAt]()
+        agreed = set[ResultKey]()
         waiting = dict.fromkeys(name for name in names if name not in self._done)
         while waiting:
             others = []
@@ -98,12 +98,12 @@ class Rows:
         self._counts.clear()
         return agreed
 
-    def _read(self, names: Iterable[str]) -> list[tuple[Group, list[IndexEntry]]]:
+    def _read(self, names: Iterable[str]) -> list[tuple[HalfGroup, list[IndexEntry]]]:
         """The trades of some halves, with all that were paired with them."""
         groups = read_groups(self._index, self._store, names)
         trades = [trade for group in groups for trade in group.trades]
         positions = {trade.summary.opened for trade in trades}
-        self._last_at = dict(each(self._index, _HIGHEST_AT, json.dumps(list(positions))))
+        self._last_at = dict(fetch_all(self._index, _HIGHEST_AT, json.dumps(list(positions))))
         entries = read_entries(self._store, trades)
         return [(group, list(islice(entries, len(group.trades)))) for group in groups]
 
@@ -222,7 +222,7 @@ class Rows:
 
 
 def _facts(entry: IndexEntry) -> list[Any]:
-    """Return the column `facts`, which `listing.indexed_trade` reads, and searches by place."""
+    """Return the column `facts`, which `row_conversion.trade_from_row` reads, and searches by place."""
     trade = entry.summary
     quantity, price = (plain(one) if one is not None else None for one in (trade.quantity, trade.price))
     return [
@@ -231,10 +231,10 @@ def _facts(entry: IndexEntry) -> list[Any]:
     ]
 
 
-def in_parts(figure: Decimal) -> int:
+def to_fixed_point(figure: Decimal) -> int:
     """Convert a quantity or amount to an integer of 1/10,000 units, capped at FIGURE_MAX."""
     return min(int(figure * PARTS), FIGURE_MAX)
 
 
 def _in_parts(figure: Decimal | str | None) -> int | None:
-    return in_parts(Decimal(figure)) if figure is not None else None
+    return to_fixed_point(Decimal(figure)) if figure is not None else None

@@ -1,7 +1,7 @@
 -- An index of the store's trades: made from the store alone, and made anew where it is missing, old or damaged.
 -- A trade's number is 65,536 times the ledger position where it stands, and a little: the newest has the highest.
 
--- How far the store was read (node.trade_index.following).
+-- How far the store was read (node.trade_index.index_update).
 CREATE TABLE mark (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
 
 -- Rows of the store's outcomes that are yet to be read: those after `low`, up to and with `high`.
@@ -18,7 +18,7 @@ CREATE TABLE relationship (
 ) STRICT;
 
 -- What trades are chosen by. Days are counted from the year 1, quantity and amount in ten-thousandths.
--- would_fail: agreed, and a detail of its settlement is wrong or missing (node.trade_index.settling).
+-- would_fail: agreed, and a detail of its settlement is wrong or missing (node.trade_index.settlement_status).
 CREATE TABLE trade (
     number INTEGER PRIMARY KEY,
     relationship INTEGER NOT NULL,
@@ -68,7 +68,7 @@ INSERT INTO letters (letters, rank) VALUES ('automerge', 16);
 
 -- What funds pay and receive. standing: agreed, and of that what a side has instructed and what has settled for it; or
 -- open, by the figures of the broker, or of the investor, or as one of them reads it where it does not know all of the
--- other's yet (node.trade_index.flows).
+-- other's yet (node.trade_index.cash_flows).
 -- unstated: of how many of the trades nobody has said an amount.
 CREATE TABLE cash (
     settlement_date INTEGER NOT NULL,

@@ -16,7 +16,7 @@ class IndexedTrade(TradeSummary):
 
 
 @dataclass(frozen=True, slots=True)
-class Filled:
+class IndexProgress:
     """The completeness of the index. complete_from: the first fully indexed trade date; None if all are."""
 
     complete_from: date | None

@@ -21,7 +21,7 @@ _given: Final[set[int]] = set()  # the locks of a process do not keep out the pr
 _one_at_a_time: Final = threading.Lock()
 
 
-def ports_in_a_row(count: int, among: range = PORTS) -> range:
+def claim_ports(count: int, among: range = PORTS) -> range:
     """Claim `count` consecutive free ports. No other trial gets them until this process ends."""
     firsts = range(among.start, among.stop - count + 1)
     begin = randbelow(len(firsts))  # so that trials of different users seldom meet, too
@@ -36,14 +36,14 @@ def ports_in_a_row(count: int, among: range = PORTS) -> range:
     raise OSError(errno.EADDRINUSE, f"{lack}: end other trials")
 
 
-def first_port_of_node(count: int = 3) -> int:
+def claim_node_ports(count: int = 3) -> int:
     """Claim consecutive ports and the page's port; return the first, for `yakujo init --port`."""
     while True:
-        first = ports_in_a_row(count).start
+        first = claim_ports(count).start
         page = page_port(first)
         if page in PORTS:
             with suppress(OSError):  # it is taken
-                ports_in_a_row(1, range(page, page + 1))
+                claim_ports(1, range(page, page + 1))
                 return first
 
 

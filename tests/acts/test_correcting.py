@@ -6,8 +6,8 @@ from trades import Replica
 
 from canonical.amounts import plain
 from canonical.message import Role
-from node.acts.correcting import Correcting, Fault, correcting
-from node.acts.offers import Standing
+from node.acts.corrections import CorrectionForm, FigureFault, build_correction
+from node.acts.offers import PartyTradeState
 
 F1 = "jasdec:F1/0"
 
@@ -19,11 +19,11 @@ def talk() -> Talk:
     return found
 
 
-def typed(talk: Talk, role: Role = Role.INVESTOR, **figures: str) -> Correcting:
+def typed(talk: Talk, role: Role = Role.INVESTOR, **figures: str) -> CorrectionForm:
     said, (other,) = talk.said[role], (one for one in Role if one is not role)
     heard = tuple(one for together in talk.said[other] for one in together)
-    standing = Standing("T", talk.replica.position, role, tuple(said), heard, talk.matched)
-    return correcting(standing, {f"{F1}/{name}": text for name, text in figures.items()})
+    standing = PartyTradeState("T", talk.replica.position, role, tuple(said), heard, talk.matched)
+    return build_correction(standing, {f"{F1}/{name}": text for name, text in figures.items()})
 
 
 @pytest.mark.parametrize("text", ["56910", "56,910", "５６，９１０", "¥56,910", "56,910円", " 56910.0 "])
@@ -47,17 +47,17 @@ def test_the_net_amount_follows(talk: Talk):
 @pytest.mark.parametrize(
     ("name", "text", "fault"),
     [
-        ("commission", "1e5", Fault.NUMBER),
-        ("commission", "5,69", Fault.NUMBER),
-        ("commission", "56910.5", Fault.DECIMALS),
-        ("commission", "-1", Fault.RANGE),
-        ("gross", "", Fault.NUMBER),
-        ("price", "0", Fault.RANGE),
-        ("quantity", "1" * 41, Fault.RANGE),
-        ("quantity", "19999", Fault.SUM),
+        ("commission", "1e5", FigureFault.NUMBER),
+        ("commission", "5,69", FigureFault.NUMBER),
+        ("commission", "56910.5", FigureFault.DECIMALS),
+        ("commission", "-1", FigureFault.RANGE),
+        ("gross", "", FigureFault.NUMBER),
+        ("price", "0", FigureFault.RANGE),
+        ("quantity", "1" * 41, FigureFault.RANGE),
+        ("quantity", "19999", FigureFault.SUM),
     ],
 )
-def test_what_is_wrong_stands_with_its_figure(talk: Talk, name: str, text: str, fault: Fault):
+def test_what_is_wrong_stands_with_its_figure(talk: Talk, name: str, text: str, fault: FigureFault):
     found = typed(talk, **{name: text})
     assert found.offer is None
     assert [(one.name, one.fault, one.typed) for one in found.funds[0].figures if one.fault] == [

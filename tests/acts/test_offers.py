@@ -10,7 +10,7 @@ from canonical.amounts import plain
 from canonical.contracts.matching.v1.lines import account_key
 from canonical.message import Message, Role
 from canonical.result import Rejection, Result
-from node.acts.offers import REFERENCE_CHARACTERS, Offer, Standing, offers
+from node.acts.offers import REFERENCE_CHARACTERS, PartyTradeState, TradeAction, build_actions
 from node.setup.page_settings import Act
 
 LEIS = {Role.BROKER: BROKER, Role.INVESTOR: INVESTOR}
@@ -40,15 +40,17 @@ class Talk:
                 kept = self.matched - named.keys()
                 self.matched = kept | {account for account, is_matched in named.items() if is_matched}
 
-    def offers(self, role: Role, **changes: Any) -> tuple[Offer, ...]:
+    def offers(self, role: Role, **changes: Any) -> tuple[TradeAction, ...]:
         """What a side can do now."""
         other = next(one for one in Role if one is not role)
         heard = tuple(one for together in self.said[other] for one in together)
         gives_way = self.replica.contract == "matching/3"
         standing = {"said": tuple(self.said[role]), "heard": heard, "gives_way": gives_way, **changes}
-        return offers(Standing("T", self.replica.position, role, matched=self.matched, **standing))
+        return build_actions(
+            PartyTradeState("T", self.replica.position, role, matched=self.matched, **standing)
+        )
 
-    def act(self, role: Role, act: Act, **changes: Any) -> Offer:
+    def act(self, role: Role, act: Act, **changes: Any) -> TradeAction:
         """Have a side do it."""
         [offer] = [one for one in self.offers(role, **changes) if one.act is act]
         for together in offer.said:

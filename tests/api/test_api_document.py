@@ -8,15 +8,15 @@ from typing import Any
 from api_routes import registered
 from json_schema import faults
 
-from node.api.document import openapi
-from node.api.page import HEADERS, page_bytes
+from node.api.document import build_openapi
+from node.api.reference_page import HEADERS, render_reference
 
 DOCS = Path(__file__).parent.parent.parent / "docs"
 
 
 def test_the_document_is_current():
     """Mend it with `.venv/bin/python scripts/openapi.py`."""
-    assert json.loads((DOCS / "openapi.json").read_text(encoding="utf-8")) == openapi()
+    assert json.loads((DOCS / "openapi.json").read_text(encoding="utf-8")) == build_openapi()
 
 
 def test_every_path_is_in_it(tmp_path: Path):
@@ -26,7 +26,7 @@ def test_every_path_is_in_it(tmp_path: Path):
         assert found.pop(("get", path)), "the document itself, and what shows it"
     published = {
         (method, path): operation.get("security") == []
-        for path, methods in openapi()["paths"].items()
+        for path, methods in build_openapi()["paths"].items()
         for method, operation in methods.items()
     }
     assert found == published
@@ -35,7 +35,7 @@ def test_every_path_is_in_it(tmp_path: Path):
 
 def test_every_operation_has_a_name_and_examples_that_are_sound():
     """Of its body, of each parameter and of each answer."""
-    document = openapi()
+    document = build_openapi()
     schemas = document["components"]["schemas"]
     operations = [one for methods in document["paths"].values() for one in methods.values()]
     assert len({one["operationId"] for one in operations}) == len(operations)
@@ -49,7 +49,7 @@ def test_every_operation_has_a_name_and_examples_that_are_sound():
 
 
 def test_every_reference_leads_somewhere():
-    document = openapi()
+    document = build_openapi()
     names = set(document["components"]["schemas"])
     assert {ref.rsplit("/", 1)[1] for ref in references(document)} <= names
 
@@ -57,7 +57,7 @@ def test_every_reference_leads_somewhere():
 def test_the_page_names_every_path():
     """A practitioner finds each in docs/integrators/api.md."""
     page = (DOCS / "integrators" / "api.md").read_text(encoding="utf-8")
-    for path in openapi()["paths"]:
+    for path in build_openapi()["paths"]:
         assert path.partition("{")[0] in page, path
 
 
@@ -70,8 +70,8 @@ def references(tree: Any) -> set[str]:
 
 def test_the_page_shows_all_of_it_and_loads_nothing():
     """Each path and type can be found; there is no script, and no other host is asked."""
-    page = page_bytes().decode()
-    document = openapi()
+    page = render_reference().decode()
+    document = build_openapi()
     names = [one["operationId"] for methods in document["paths"].values() for one in methods.values()]
     for name in (*names, *document["components"]["schemas"]):
         assert page.count(f'id="{name}"') == 1, name

@@ -7,18 +7,18 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from api_queue import Queue, opened
-from founding import BROKER, RIVAL
+from api_queue import ApiQueue, opened
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, RIVAL
 from scene import in_folder, running
 
-from adapters.links.http.call import Call, RefusedError
+from adapters.links.http.call import HttpError, HttpRequest
 from node.api import events
-from node.api.events import Following
-from node.api.questions import Questions
-from node.clients.reading_rights import Right, Rights
-from node.outbound.due import COPY
+from node.api.events import EventEndpoint
+from node.api.query_runner import QueryRunner
+from node.clients.permissions import AccessRights, Permission
+from node.outbound.pending_delivery import COPY
 
 HEARTBEAT = {"event": "heartbeat"}
 INSTITUTIONS = {"one": "A", "colleague": "A", "two": "B"}
@@ -26,23 +26,23 @@ INSTITUTIONS = {"one": "A", "colleague": "A", "two": "B"}
 
 
 @pytest.fixture
-async def queue(tmp_path: Path) -> AsyncIterator[Queue]:
+async def queue(tmp_path: Path) -> AsyncIterator[ApiQueue]:
     async with opened(tmp_path) as found:
         yield found
 
 
 async def followed(
-    queue: Queue,
+    queue: ApiQueue,
     count: int,
     after: str = "",
     client: str = "one",
     institutions: Mapping[str, str] = INSTITUTIONS,
-    questions: Questions | None = None,
+    questions: QueryRunner | None = None,
 ) -> list[dict[str, Any]]:
     """The first events that a client hears, each with its id, name and data."""
-    readers = {name: Rights(name, lei, frozenset(Right)) for name, lei in institutions.items()}
-    following = Following(questions or queue.questions, queue.mailbox, lambda: readers)
-    reply = await following.served().handler(Call(client, last_event=after), readers[client])
+    readers = {name: AccessRights(name, lei, frozenset(Permission)) for name, lei in institutions.items()}
+    following = EventEndpoint(questions or queue.questions, queue.mailbox, lambda: readers)
+    reply = await following.endpoint().handler(HttpRequest(client, last_event=after), readers[client])
     assert reply.events is not None
     found: list[dict[str, Any]] = []
     async with asyncio.timeout(20):
@@ -55,11 +55,11 @@ async def followed(
     return found
 
 
-async def ids(queue: Queue, count: int, after: str = "", client: str = "one") -> list[str]:
+async def ids(queue: ApiQueue, count: int, after: str = "", client: str = "one") -> list[str]:
     return [one.get("id", "") for one in await followed(queue, count, after, client)]
 
 
-async def test_answers_from_where_a_client_left_off(queue: Queue):
+async def test_answers_from_where_a_client_left_off(queue: ApiQueue):
     """None is lost or comes twice, whatever was acknowledged meanwhile; following acknowledges nothing."""
     await queue.add("a", "b")
     await queue.add("x", client="two")
@@ -78,20 +78,20 @@ async def test_answers_from_where_a_client_left_off(queue: Queue):
 
 
 @pytest.mark.parametrize("strange", ["x", "nothing"])
-async def test_an_event_of_others_is_no_place_to_begin(queue: Queue, strange: str):
+async def test_an_event_of_others_is_no_place_to_begin(queue: ApiQueue, strange: str):
     await queue.add("x", client="two")
-    with pytest.raises(RefusedError) as refused:
+    with pytest.raises(HttpError) as refused:
         await followed(queue, 1, after=strange)
     assert refused.value.reply.status == 404
 
 
-async def test_news_come_at_once_and_heartbeats_between(queue: Queue, monkeypatch: pytest.MonkeyPatch):
+async def test_news_come_at_once_and_heartbeats_between(queue: ApiQueue, monkeypatch: pytest.MonkeyPatch):
     """More than one look finds, too."""
     monkeypatch.setattr(events, "HEARTBEAT_SECONDS", 0.05)
     monkeypatch.setattr(events, "EVENTS_AT_ONCE", 2)
     assert await followed(queue, 2) == [HEARTBEAT, HEARTBEAT]
     monkeypatch.setattr(events, "HEARTBEAT_SECONDS", 1_000)
-    await queue.mailbox.look()
+    await queue.mailbox.poll()
     running = asyncio.create_task(queue.mailbox.run())
     try:
         waiting = asyncio.create_task(ids(queue, 5))
@@ -102,7 +102,7 @@ async def test_news_come_at_once_and_heartbeats_between(queue: Queue, monkeypatc
         running.cancel()
 
 
-async def test_results_wait_where_another_ledger_was_signed(queue: Queue, monkeypatch: pytest.MonkeyPatch):
+async def test_results_wait_where_another_ledger_was_signed(queue: ApiQueue, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(events, "HEARTBEAT_SECONDS", 0.05)
     await queue.add("copy", kind=COPY)
     await queue.add("result")
@@ -111,7 +111,7 @@ async def test_results_wait_where_another_ledger_was_signed(queue: Queue, monkey
     assert await ids(queue, 3) == ["copy", "", ""]
 
 
-async def test_trades_whichever_client_speaks_of_them(queue: Queue, tmp_path: Path):
+async def test_trades_whichever_client_speaks_of_them(queue: ApiQueue, tmp_path: Path):
     """A client that sent nothing hears how its institution's trades stand, and of no other's."""
     async with running(in_folder(tmp_path / "scene", MemoryLedger())) as scene:
         await scene.sp1.arrives("broker", report("B1", order="T1"))
@@ -120,7 +120,7 @@ async def test_trades_whichever_client_speaks_of_them(queue: Queue, tmp_path: Pa
         node = scene.sp1
         [(first,)] = node.rows("SELECT id FROM delivery WHERE client = 'broker' ORDER BY number LIMIT 1")
         institutions = {"screen": BROKER, "broker": BROKER, "other": RIVAL}
-        with Questions(node.settings, node.network, 1, 10.0) as questions:
+        with QueryRunner(node.settings, node.network, 1, 10.0) as questions:
             [told] = await followed(queue, 1, first, "screen", institutions, questions)
             trade = json.loads(told["data"])
             assert (told["event"], trade["broker_references"], trade["status"]) == ("trade", ["B1"], "MISM")
@@ -130,5 +130,5 @@ async def test_trades_whichever_client_speaks_of_them(queue: Queue, tmp_path: Pa
                 ("trade", False),
                 ("answer", True),
             ]
-            with pytest.raises(RefusedError):
+            with pytest.raises(HttpError):
                 await followed(queue, 1, first, "other", institutions, questions)

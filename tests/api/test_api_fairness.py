@@ -5,12 +5,12 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from pathlib import Path
 
 import pytest
-from founding import network
-from long_questions import endless, failing, members
+from network_setup import network
+from slow_queries import endless, failing, members
 
-from adapters.links.http.call import RefusedError, asking
-from node.api.places import Places
-from node.api.questions import Questions
+from adapters.links.http.call import HttpError, current_client
+from node.api.query_runner import QueryRunner
+from node.api.query_slots import QuerySlots
 from node.setup.settings import ExternalLedger, NodeSettings
 from node.store.store import STORE_FILE, Store
 
@@ -29,17 +29,17 @@ async def asked(
     client: str, answer: Callable[..., Awaitable[object]], question: Callable[..., object]
 ) -> object:
     """What a client is answered, or the status."""
-    asking.set(client)
+    current_client.set(client)
     try:
         return await answer(question)
-    except RefusedError as error:
+    except HttpError as error:
         return error.reply.status
 
 
 @pytest.mark.parametrize("way", ["ask", "ask_long"])
 async def test_a_client_with_endless_questions_keeps_nobody_waiting(settings: NodeSettings, way: str):
     """However many it asks. Whoever waits when the node ends is told so."""
-    with Questions(settings, network(), 2, 600) as questions:
+    with QueryRunner(settings, network(), 2, 600) as questions:
         answer = getattr(questions, way)
         slow = [asyncio.create_task(asked("slow", answer, endless)) for _ in range(8)]
         await asyncio.sleep(0.1)
@@ -54,7 +54,7 @@ async def test_a_client_with_endless_questions_keeps_nobody_waiting(settings: No
 
 async def test_a_long_question_is_answered_like_a_short_one(settings: NodeSettings):
     """Also after one that took too long, and one that has failed."""
-    with Questions(settings, network(), 1, 0.2) as questions:
+    with QueryRunner(settings, network(), 1, 0.2) as questions:
         assert await asked("one", questions.ask_long, endless) == 503
         with pytest.raises(AssertionError, match="the log says where"):
             await questions.ask_long(failing)
@@ -63,7 +63,7 @@ async def test_a_long_question_is_answered_like_a_short_one(settings: NodeSettin
 
 async def test_clients_begin_in_turns():
     """One alone has all that one may have. Then who has the fewest is next, and who has waited longest."""
-    places, begun = Places(2, 2), []
+    places, begun = QuerySlots(2, 2), []
 
     async def take(client: str) -> None:
         await places.take(client)
@@ -75,9 +75,9 @@ async def test_clients_begin_in_turns():
 
     tasks = [asyncio.create_task(take(client)) for client in "aaaaabbc"]
     await settled()
-    assert (begun, places.asked("a")) == (["a", "a"], 5)
+    assert (begun, places.count("a")) == (["a", "a"], 5)
     tasks[2].cancel()  # who goes away gives up the place
     for client in begun:  # which grows meanwhile
-        places.leave(client)
+        places.release(client)
         await settled()
     assert "".join(begun) == "aabacba"

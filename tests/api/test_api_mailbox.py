@@ -5,18 +5,18 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
-from api_queue import Queue, opened
+from api_queue import ApiQueue, opened
 
-from node.outbound.due import COPY
+from node.outbound.pending_delivery import COPY
 
 
 @pytest.fixture
-async def queue(tmp_path: Path) -> AsyncIterator[Queue]:
+async def queue(tmp_path: Path) -> AsyncIterator[ApiQueue]:
     async with opened(tmp_path) as found:
         yield found
 
 
-async def test_until_they_are_taken(queue: Queue):
+async def test_until_they_are_taken(queue: ApiQueue):
     """At least once, in order; asking on acknowledges all up to the one named, and nothing else does."""
     await queue.add("a", "b", "c")
     await queue.add("x", client="two")
@@ -30,7 +30,7 @@ async def test_until_they_are_taken(queue: Queue):
     assert await queue.ids(client="two") == ["x"]
 
 
-async def test_another_clients_answer_acknowledges_nothing(queue: Queue):
+async def test_another_clients_answer_acknowledges_nothing(queue: ApiQueue):
     await queue.add("a")
     await queue.add("x", client="two")
     assert await queue.ids("x") is None
@@ -38,7 +38,7 @@ async def test_another_clients_answer_acknowledges_nothing(queue: Queue):
     assert await queue.ids() == ["a"]
 
 
-async def test_what_an_operator_sends_again_comes_behind_all_else(queue: Queue):
+async def test_what_an_operator_sends_again_comes_behind_all_else(queue: ApiQueue):
     """A program that asks on from its last answer gets it too, and can take it."""
     await queue.add("a", "b")
     assert await queue.ids("b") == []
@@ -50,7 +50,7 @@ async def test_what_an_operator_sends_again_comes_behind_all_else(queue: Queue):
         assert await queue.ids(again[-1]) == []
 
 
-async def test_results_are_held_where_another_ledger_was_signed(queue: Queue):
+async def test_results_are_held_where_another_ledger_was_signed(queue: ApiQueue):
     """And all behind them: what is acknowledged has been told."""
     await queue.add("copy", kind=COPY)
     await queue.add("result")
@@ -60,20 +60,20 @@ async def test_results_are_held_where_another_ledger_was_signed(queue: Queue):
     assert await queue.ids("copy") == []
 
 
-async def test_news_wakes_who_waits_for_it_alone(queue: Queue):
+async def test_news_wakes_who_waits_for_it_alone(queue: ApiQueue):
     """Also where it came between the look and the wait; not those for whom there is nothing."""
-    await queue.mailbox.look()
+    await queue.mailbox.poll()
     running = asyncio.create_task(queue.mailbox.run())
     try:
         async with asyncio.timeout(20):
             mark, other = queue.mailbox.mark("one"), queue.mailbox.mark("two")
-            waiting = asyncio.create_task(queue.mailbox.news("one", mark))
-            another = asyncio.create_task(queue.mailbox.news("two", other))
+            waiting = asyncio.create_task(queue.mailbox.wait_for_change("one", mark))
+            another = asyncio.create_task(queue.mailbox.wait_for_change("two", other))
             await asyncio.sleep(0.05)
             assert not waiting.done()
             await queue.add("a")
             await waiting
-            await queue.mailbox.news("one", mark)
+            await queue.mailbox.wait_for_change("one", mark)
             assert not another.done()
             await queue.add("x", client="two")
             await another

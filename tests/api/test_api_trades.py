@@ -7,20 +7,20 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from founding import BROKER, INVESTOR, RIVAL
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, RIVAL
 from scene import Node, Scene, in_folder, running
 
-from adapters.links.http.call import RefusedError
+from adapters.links.http.call import HttpError
 from canonical.result import TradeStatus
-from node.api.questions import Questions
-from node.api.shown_trades import TradesAsked
-from node.api.trades import listed_trade, page_of_trades, trade_shown
-from node.clients.reading_rights import Right, Rights
+from node.api.query_runner import QueryRunner
+from node.api.trade_models import TradeListQuery
+from node.api.trades import load_listed_trade, load_trade_details, load_trade_list
+from node.clients.permissions import AccessRights, Permission
+from node.inspection.store_reader import StoreReader
 from node.inspection.trades import list_trades
-from node.inspection.view import View
-from node.store.store import STORE_FILE, each, read_store
+from node.store.store import STORE_FILE, fetch_all, read_store
 
 
 @pytest.fixture
@@ -37,19 +37,19 @@ async def scene(tmp_path: Path) -> AsyncIterator[Scene]:
 
 
 @contextmanager
-def viewed(node: Node) -> Iterator[View]:
+def viewed(node: Node) -> Iterator[StoreReader]:
     with closing(read_store(node.folder / STORE_FILE)) as connection:
-        yield View(node.settings, node.network, connection)
+        yield StoreReader(node.settings, node.network, connection)
 
 
-def whole(institution: str) -> Rights:
+def whole(institution: str) -> AccessRights:
     """Those of a client of an institution."""
-    return Rights("client", institution, frozenset(Right))
+    return AccessRights("client", institution, frozenset(Permission))
 
 
-def statuses(view: View, institution: str = BROKER, **asked: Any) -> dict[str, str]:
+def statuses(view: StoreReader, institution: str = BROKER, **asked: Any) -> dict[str, str]:
     """By the broker's reference."""
-    page = page_of_trades(view, whole(institution), TradesAsked(**asked))
+    page = load_trade_list(view, whole(institution), TradeListQuery(**asked))
     return {trade.broker_references[0]: trade.status for trade in page.trades}
 
 
@@ -58,7 +58,7 @@ async def test_what_is_released_is_what_operators_see(scene: Scene):
     for node in (scene.sp1, scene.sp2):
         with viewed(node) as view:
             for row in list_trades(view):
-                listed = listed_trade(view, whole(BROKER), row.trade)
+                listed = load_listed_trade(view, whole(BROKER), row.trade)
                 assert listed is not None
                 assert row.model_dump().items() <= listed.model_dump().items()
                 assert (listed.finality, listed.awaited) == ("final", False)
@@ -68,8 +68,8 @@ async def test_only_of_ones_own(scene: Scene):
     with viewed(scene.sp2) as view:
         assert statuses(view, INVESTOR) == {"B3": "NMAT", "B2": "MISM", "B1": "MAGR"}
         assert statuses(view, RIVAL) == {}
-        assert trade_shown(view, whole(INVESTOR), "B1") is not None
-        assert trade_shown(view, whole(RIVAL), "B1") is None
+        assert load_trade_details(view, whole(INVESTOR), "B1") is not None
+        assert load_trade_details(view, whole(RIVAL), "B1") is None
 
 
 async def test_filters(scene: Scene):
@@ -86,7 +86,7 @@ async def test_pages_hold_each_trade_once(scene: Scene, limit: int):
     with viewed(scene.sp1) as view:
         found, before = [], None
         while True:
-            page = page_of_trades(view, whole(BROKER), TradesAsked(limit=limit, before=before))
+            page = load_trade_list(view, whole(BROKER), TradeListQuery(limit=limit, before=before))
             found += [trade.broker_references[0] for trade in page.trades]
             if (before := page.next) is None:
                 break
@@ -97,14 +97,14 @@ async def test_pages_hold_each_trade_once(scene: Scene, limit: int):
 async def test_what_is_not_released_is_not_told(scene: Scene, finality: str):
     """A result that the other side has not confirmed, or has contradicted: nobody hears of it here either."""
     with viewed(scene.sp1) as view:
-        [(last,)] = each(view.connection, "SELECT MAX(position) FROM outcome WHERE status = 'MAGR'")
+        [(last,)] = fetch_all(view.connection, "SELECT MAX(position) FROM outcome WHERE status = 'MAGR'")
     await scene.sp1.stop()
     scene.sp1.change("UPDATE decided SET finality = ? WHERE position = ?", finality, last)
     with viewed(scene.sp1) as view:
         assert statuses(view)["B1"] == "NMAT"
         assert "B1" in statuses(view, status=TradeStatus.UNMATCHED)
         assert statuses(view, status=TradeStatus.MATCH_AGREED) == {}
-        shown = trade_shown(view, whole(BROKER), "B1")
+        shown = load_trade_details(view, whole(BROKER), "B1")
         assert shown is not None
         assert (shown.trade.status, shown.trade.awaited, shown.funds) == ("NMAT", True, ())
         assert shown.investor_said, "what the other side has said is no result"
@@ -112,11 +112,11 @@ async def test_what_is_not_released_is_not_told(scene: Scene, finality: str):
 
 async def test_what_is_provisional_is_marked(scene: Scene):
     with viewed(scene.sp1) as view:
-        [(last,)] = each(view.connection, "SELECT MAX(position) FROM outcome WHERE status = 'MAGR'")
+        [(last,)] = fetch_all(view.connection, "SELECT MAX(position) FROM outcome WHERE status = 'MAGR'")
     await scene.sp1.stop()
     scene.sp1.change("UPDATE decided SET finality = 'provisional' WHERE position = ?", last)
     with viewed(scene.sp1) as view:
-        shown = trade_shown(view, whole(BROKER), "B1")
+        shown = load_trade_details(view, whole(BROKER), "B1")
         assert shown is not None
         assert (shown.trade.status, shown.trade.finality) == ("MAGR", "provisional")
 
@@ -125,15 +125,15 @@ async def test_questions_end_in_time_and_with_the_node(scene: Scene):
     """One that takes too long is refused; one that is under way when the node ends holds nothing up."""
     endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT MAX(i) FROM n"
 
-    def question(view: View) -> object:
+    def question(view: StoreReader) -> object:
         return view.connection.execute(endless).fetchone()
 
-    with Questions(scene.sp1.settings, scene.sp1.network, 1, 0.2) as questions:
-        with pytest.raises(RefusedError) as caught:
+    with QueryRunner(scene.sp1.settings, scene.sp1.network, 1, 0.2) as questions:
+        with pytest.raises(HttpError) as caught:
             await questions.ask(question)
         assert caught.value.reply.status == 503
         assert await questions.ask(lambda view: len(list_trades(view))) == 3
-    with Questions(scene.sp1.settings, scene.sp1.network, 1, 600) as questions:
+    with QueryRunner(scene.sp1.settings, scene.sp1.network, 1, 600) as questions:
         asked = asyncio.create_task(_asked(questions, question))
         await asyncio.sleep(0.1)
     assert await asked == 503
@@ -144,10 +144,10 @@ async def test_not_too_many_questions_wait(scene: Scene):
     blocked = asyncio.Event()
     loop = asyncio.get_running_loop()
 
-    def question(_: View) -> None:
+    def question(_: StoreReader) -> None:
         asyncio.run_coroutine_threadsafe(blocked.wait(), loop).result()
 
-    with Questions(scene.sp1.settings, scene.sp1.network, 1, 600) as questions:
+    with QueryRunner(scene.sp1.settings, scene.sp1.network, 1, 600) as questions:
         waiting = [asyncio.create_task(_asked(questions, question)) for _ in range(40)]
         done, _ = await asyncio.wait(waiting, timeout=0.5)
         assert {task.result() for task in done} == {503}
@@ -156,10 +156,10 @@ async def test_not_too_many_questions_wait(scene: Scene):
         await asyncio.gather(*waiting)
 
 
-async def _asked(questions: Questions, question: Callable[[View], object]) -> int:
+async def _asked(questions: QueryRunner, question: Callable[[StoreReader], object]) -> int:
     """The status that a question comes to."""
     try:
         await questions.ask(question)
-    except RefusedError as error:
+    except HttpError as error:
         return error.reply.status
     return 200

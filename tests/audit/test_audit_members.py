@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 from audits import audited, confirmed, own
-from forging import queue
-from founding import keys_of, network
+from forged_blocks import queue
 from memory_ledger import MemoryLedger
 from messages import report
+from network_setup import keys_of, network
 from releases import finality, other_contract, worse
 from scene import Scene, in_folder, running, until
 

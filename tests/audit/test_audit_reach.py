@@ -8,18 +8,18 @@ from pathlib import Path
 
 import pytest
 from audits import altered, audited, confirmed, own, value
-from forging import entries, say, stated
-from founding import BROKER, INVESTOR, RIVAL, identity_of, keys_of, network
+from forged_blocks import entries, say, stated
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, RIVAL, identity_of, keys_of, network
 from scene import DAY, Scene, in_folder, running
 
-from node.audit.keys import AuditKeys, keys_in
+from node.audit.keys import AuditKeys, load_audit_keys
 from node.audit.report import AuditReport
 from node.keys.grantee import create_grantee
 from node.ledger.entry import KeyEntry
-from node.network.act import Shred
-from node.sealing.sealing import DaySecret, grant_secret, open_secret
+from node.network.act import DestroyDay
+from node.sealing.cipher import DaySecret, decrypt_secret, grant_secret
 from node.store.store import STORE_FILE
 
 DAYS = [DAY + timedelta(days=number) for number in range(3)]
@@ -38,7 +38,9 @@ async def trades_of(scene: Scene, days: Iterable[datetime.date]) -> None:
 def secrets_of(scene: Scene, investor: str) -> list[DaySecret]:
     """The secrets of the broker and an investor, in order."""
     made = [one.entry for one in entries(scene.sp1) if isinstance(one.entry, KeyEntry)]
-    opened = [open_secret(entry, network().id, keys_of("sp1").opening_keys(entry.day)) for entry in made]
+    opened = [
+        decrypt_secret(entry, network().id, keys_of("sp1").decryption_keys(entry.day)) for entry in made
+    ]
     return [one.secret for one in opened if one is not None and one.secret.investor == investor]
 
 
@@ -68,7 +70,7 @@ def made(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def reader(made: Path, name: str) -> AuditKeys:
-    return keys_in(made / name, None, network())
+    return load_audit_keys(made / name, None, network())
 
 
 def reach(found: AuditReport) -> Mapping[str, tuple[str, str]]:
@@ -164,7 +166,7 @@ async def destroyed(scene: Scene, day: datetime.date, *, spans: bool) -> None:
         await scene.sp2.arrives("investor", file(block("A-spans", order="B-spans")), "file spans")
         await scene.settled()
     for lei in (BROKER, INVESTOR):
-        await say(scene, scene.sp2, stated(Shred(institution=lei, number=1, day=day), identity_of(lei)))
+        await say(scene, scene.sp2, stated(DestroyDay(institution=lei, number=1, day=day), identity_of(lei)))
     await confirmed(scene, "after")
 
 

@@ -7,7 +7,7 @@ import pytest
 from audits import altered, audited, flipped, keys_of_node, own, stores, value
 
 from node.audit.keys import no_keys
-from node.store.store import STORE_FILE, close_store, keep_setting, open_store
+from node.store.store import STORE_FILE, close_store, open_store, save_setting
 
 
 @pytest.fixture(scope="module")
@@ -63,7 +63,7 @@ def test_a_node_that_has_no_block_yet_is_in_order(tmp_path: Path):
     """Its backup can be restored: a node notes at its start that there was no traffic."""
     store = tmp_path / STORE_FILE
     connection = open_store(store)
-    keep_setting(connection, "traffic", "0")
+    save_setting(connection, "traffic", "0")
     close_store(connection, store)
     assert audited(store, no_keys()).findings == ()
 

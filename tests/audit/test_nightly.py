@@ -11,11 +11,11 @@ from zoneinfo import ZoneInfo
 
 import pytest
 from damage import sealed_store
-from founding import network, opener
 from hypothesis import given
 from hypothesis import strategies as st
+from network_setup import network, opener
 
-from node.audit.nightly import REPORT_FILE, gentle_scrub, is_due, nightly, read_report
+from node.audit.nightly import REPORT_FILE, is_due, read_report, run_nightly, scrub_in_background
 from node.audit.scrub import Follow, OpenBlock, ScrubFinding, ScrubReport, follow_nothing
 from node.store.store import StoreError
 
@@ -61,7 +61,7 @@ async def run(
         (folder / "alarm").write_text(found.findings[0].text)
 
     with suppress(EndOfTestError):
-        await nightly(folder, AT, zone, job, alarm, clock=now, minute=0)
+        await run_nightly(folder, AT, zone, job, alarm, clock=now, minute=0)
     return done
 
 
@@ -150,7 +150,7 @@ async def test_a_scrub_that_cannot_be_done_is_a_finding(tmp_path: Path):
     ended = asyncio.Event()
 
     async def job() -> ScrubReport:
-        return await gentle_scrub(tmp_path / "absent.db", by_founders)
+        return await scrub_in_background(tmp_path / "absent.db", by_founders)
 
     async def alarm(found: ScrubReport) -> None:
         await asyncio.sleep(0)
@@ -158,7 +158,7 @@ async def test_a_scrub_that_cannot_be_done_is_a_finding(tmp_path: Path):
         ended.set()
 
     now = datetime(2026, 11, 20, 3, 0, tzinfo=TOKYO)
-    task = asyncio.create_task(nightly(tmp_path, AT, TOKYO, job, alarm, clock=lambda: now))
+    task = asyncio.create_task(run_nightly(tmp_path, AT, TOKYO, job, alarm, clock=lambda: now))
     await ended.wait()
     task.cancel()
     await asyncio.gather(task, return_exceptions=True)
@@ -172,10 +172,10 @@ async def test_a_broken_report_is_none(tmp_path: Path):
 
 async def test_the_gentle_scrub_reads_all(tmp_path: Path):
     path = sealed_store(tmp_path, messages=40)
-    done = await gentle_scrub(path, by_founders)
+    done = await scrub_in_background(path, by_founders)
     assert (done.blocks, done.messages) == (40, 40)
     with pytest.raises(StoreError):
-        await gentle_scrub(tmp_path / "absent.db", by_founders)
+        await scrub_in_background(tmp_path / "absent.db", by_founders)
 
 
 async def test_a_scrub_that_is_told_to_end_has_let_go_of_the_store(tmp_path: Path):
@@ -189,7 +189,7 @@ async def test_a_scrub_that_is_told_to_end_has_let_go_of_the_store(tmp_path: Pat
         loop.call_soon_threadsafe(begun.set)
         return opener(network()), follow_nothing
 
-    task = asyncio.create_task(gentle_scrub(path, reader))
+    task = asyncio.create_task(scrub_in_background(path, reader))
     await begun.wait()
     task.cancel()
     with pytest.raises(asyncio.CancelledError):

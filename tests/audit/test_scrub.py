@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 from damage import flip_in, leaf_pages, overwrite, put
-from founding import keys_of, network, opener
+from network_setup import keys_of, network, opener
 
 from node.audit.scrub import ScrubReport, scrub
 from node.ledger.block import Block, BlockFault, BlockInvalidError, sign_block
-from node.store.store import STORE_FILE, keep_setting, open_store, read_store
+from node.store.store import STORE_FILE, open_store, read_store, save_setting
 
 BLOCKS = 70  # several reads
 ENTRIES = 3
@@ -49,7 +49,7 @@ def store(tmp_path: Path) -> Path:
         archive(connection, BLOCKS + 1, b"no block", None, None, size, 0, "malformed")
         archive(connection, BLOCKS + 2, signed("sp1", 3), "sp1", 3, size, 0, "repeated")
         archive(connection, BLOCKS + 3, signed("sp1", 99), "sp1", 99, size, 0, "out of order")
-        keep_setting(connection, "head", f"{BLOCKS + 3} {size} 00")
+        save_setting(connection, "head", f"{BLOCKS + 3} {size} 00")
         connection.execute("DELETE FROM raw")
         connection.execute("COMMIT")
     return path
@@ -207,7 +207,7 @@ def test_it_rests_between_short_reads_and_lets_the_node_write(store: Path):
 
         def rest(seconds: float) -> None:
             rests.append(seconds)
-            keep_setting(writer, "a", str(len(rests)))
+            save_setting(writer, "a", str(len(rests)))
             busy, *_ = writer.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
             assert not busy
 
@@ -223,7 +223,7 @@ def test_blocks_that_come_meanwhile_are_the_next_one_s(store: Path):
         def rest(_: float) -> None:
             writer.execute("DELETE FROM archive WHERE sequence > ?", (BLOCKS + 3,))
             archive(writer, BLOCKS + 4, b"no block", None, None, BLOCKS * ENTRIES, 0, "malformed")
-            keep_setting(writer, "head", f"{BLOCKS + 4} {BLOCKS * ENTRIES} 00")
+            save_setting(writer, "head", f"{BLOCKS + 4} {BLOCKS * ENTRIES} 00")
 
         report = scrubbed(store, rest=rest)
     assert (report.found, report.blocks) == (0, BLOCKS + 3)

@@ -13,8 +13,8 @@ from zoneinfo import ZoneInfo
 
 import pytest
 from archives import founded, traffic
-from founding import INVESTOR, opener
 from memory_ledger import MemoryLedger
+from network_setup import INVESTOR, opener
 from running_node import yakujo
 from scene import Node, Scene, in_folder, running, until
 from test_shredding import OLD, restarted, say, shred, traded
@@ -23,21 +23,21 @@ from node.audit.audit import audit
 from node.audit.keys import no_keys
 from node.audit.nightly import REPORT_FILE
 from node.audit.scrub import scrub
-from node.backup import sealing_days
-from node.backup.nightly_sealing import seal_nightly
-from node.backup.sealing_days import FolderAwayError, seal_next
-from node.backup.watching_files import watch_files
-from node.daemon.preflight import elsewhere
-from node.recovery.rebuild import look, propose
-from node.recovery.refilling import take_up
+from node.backup import day_archiving
+from node.backup.archive_alarms import watch_archive_files
+from node.backup.day_archiving import ArchiveFolderMissingError, archive_next_day
+from node.backup.nightly_archiving import archive_nightly
+from node.daemon.preflight import check_destinations
+from node.recovery.rebuild import inspect_archive, propose_generation
 from node.recovery.restore import restore_store
-from node.setup.data_folder import name_old_days
-from node.setup.node_folder import NODE_FILE, write_tree
-from node.setup.settings import OldDaysSettings, load_settings
-from node.store.connections import failure_of
+from node.recovery.stream_refill import prepare_stream
+from node.setup.data_folder import save_archive_folder
+from node.setup.node_folder import NODE_FILE, write_toml_data
+from node.setup.settings import ArchivedDaysSettings, load_settings
+from node.store.archived_days import FOLDER, ArchivedDayError
+from node.store.connections import find_udf_error
 from node.store.delivery_table import queue_again
-from node.store.sealed_days import FOLDER, SealedDayError
-from node.store.store import STORE_FILE, Store, close_store, keep_setting, open_store, read_store
+from node.store.store import STORE_FILE, Store, close_store, open_store, read_store, save_setting
 
 LATER = datetime.now(UTC).date() + timedelta(days=40)
 CONTENTS = (
@@ -64,17 +64,21 @@ def findings(node: Node) -> list[str]:
 
 async def sealed(node: Node, folder: Path, store: Store) -> date | None:
     zone = ZoneInfo(node.network.time_zone)
-    return await seal_next(node.settings, OldDaysSettings(folder=folder, after_days=30), zone, store, LATER)
+    return await archive_next_day(
+        node.settings, ArchivedDaysSettings(folder=folder, after_days=30), zone, store, LATER
+    )
 
 
 @asynccontextmanager
 async def nightly(node: Node, folder: Path, store: Store) -> AsyncIterator[None]:
     """The node's own tasks, on a night long after."""
-    settings = node.settings.model_copy(update={"old_days": OldDaysSettings(folder=folder, after_days=30)})
+    settings = node.settings.model_copy(
+        update={"old_days": ArchivedDaysSettings(folder=folder, after_days=30)}
+    )
     zone = ZoneInfo(node.network.time_zone)
     night = datetime.combine(LATER, time(3, 31), zone)
-    sealing = seal_nightly(settings, zone.key, store, clock=lambda: night, minute=0.01)
-    tasks = [asyncio.create_task(one) for one in (sealing, watch_files(settings, store, minute=0.01))]
+    sealing = archive_nightly(settings, zone.key, store, clock=lambda: night, minute=0.01)
+    tasks = [asyncio.create_task(one) for one in (sealing, watch_archive_files(settings, store, minute=0.01))]
     yield
     for task in tasks:
         task.cancel()
@@ -84,13 +88,13 @@ async def nightly(node: Node, folder: Path, store: Store) -> AsyncIterator[None]
 
 def killed_after(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
     """Have the node end right after a step is done."""
-    step = getattr(sealing_days, name)
+    step = getattr(day_archiving, name)
 
     def ending(*values: Any, **named: Any) -> None:
         step(*values, **named)
         raise KilledError
 
-    monkeypatch.setattr(sealing_days, name, ending)
+    monkeypatch.setattr(day_archiving, name, ending)
 
 
 def is_sealed(node: Node) -> bool:
@@ -117,8 +121,8 @@ async def file_that_counts(node: Node, folder: Path, store: Store) -> None:
             if content is None:
                 with pytest.raises(sqlite3.OperationalError) as caught:
                     contents(node)
-                assert str(path) in str(failure_of(caught.value))
-                with pytest.raises(SealedDayError, match="mount its folder"):
+                assert str(path) in str(find_udf_error(caught.value))
+                with pytest.raises(ArchivedDayError, match="mount its folder"):
                     await audit(node.folder / STORE_FILE, node.network, no_keys())
             path.write_bytes(whole)
             await until(lambda: node.alarms() == {})
@@ -142,7 +146,7 @@ async def test_old_days_go_into_a_file_and_are_read_from_there(
         async with Store(node.folder / STORE_FILE) as store:
             async with nightly(node, folder / "not mounted", store):
                 await until(lambda: "make or mount the folder" in node.alarms().get("old days/files", ""))
-            await store.write(lambda connection: keep_setting(connection, FOLDER, str(folder)))
+            await store.write(lambda connection: save_setting(connection, FOLDER, str(folder)))
             for name in ("_write", "_published", "_begun", "_compared", "_finish"):
                 with monkeypatch.context() as patch:
                     killed_after(patch, name)
@@ -199,32 +203,32 @@ def test_old_days_are_part_of_a_rebuilt_ledger_and_of_a_restored_node(tmp_path: 
     """Their blocks count as if the store had them, and the node looks for the files where node.toml says."""
     member = founded(tmp_path, "sp1")["sp1"]
     member.has(traffic([member], 4))
-    old_days = OldDaysSettings(folder=member.folder / "old", after_days=30)
+    old_days = ArchivedDaysSettings(folder=member.folder / "old", after_days=30)
     old_days.folder.mkdir()
-    before = look(member.settings)
+    before = inspect_archive(member.settings)
 
     async def seal() -> None:
         async with Store(member.store) as store:
             await store.write(lambda connection: connection.execute("UPDATE archive SET time = 1").rowcount)
-            assert await seal_next(member.settings, old_days, ZoneInfo("Asia/Tokyo"), store, LATER)
+            assert await archive_next_day(member.settings, old_days, ZoneInfo("Asia/Tokyo"), store, LATER)
 
     settings = member.settings.model_copy(update={"old_days": old_days})
     with closing(open_store(member.store)) as connection:
-        name_old_days(connection, settings)
+        save_archive_folder(connection, settings)
         close_store(connection, member.store)
     asyncio.run(seal())
     assert b"" in member.blocks()
-    assert look(settings) == before
+    assert inspect_archive(settings) == before
 
-    generation = propose(settings, tmp_path / "statement.toml")
+    generation = propose_generation(settings, tmp_path / "statement.toml")
     away = old_days.folder.rename(tmp_path / "away")
-    with pytest.raises(SealedDayError, match="mount its folder"):
-        asyncio.run(take_up(MemoryLedger(), member.store, generation))
+    with pytest.raises(ArchivedDayError, match="mount its folder"):
+        asyncio.run(prepare_stream(MemoryLedger(), member.store, generation))
     away.rename(old_days.folder)
 
     tree = settings.model_dump(mode="json", exclude_none=True, exclude={"clients"})
     places = {"network_file": "network.toml", "keys_folder": "keys", "data_folder": "data"}
-    write_tree(member.folder / NODE_FILE, {**tree, **places, "old_days": {"folder": "old"}})
+    write_toml_data(member.folder / NODE_FILE, {**tree, **places, "old_days": {"folder": "old"}})
     reader, vault, back = tmp_path / "reader", tmp_path / "vault", tmp_path / "back"
     assert yakujo("keys", "reader", reader, "--name", "vault").returncode == 0
     assert yakujo("backup", "take", vault, member.folder, "--reader", reader / "reader.toml").returncode == 0
@@ -232,14 +236,14 @@ def test_old_days_are_part_of_a_rebuilt_ledger_and_of_a_restored_node(tmp_path: 
     assert f"{back / 'old'}/sp1-1970-01-01.sealed, which cannot be read" in restored.stderr
     assert f"Then run `yakujo audit {back}`" in restored.stderr
     shutil.copytree(old_days.folder, back / "old")
-    assert look(load_settings(back / NODE_FILE)) == before
+    assert inspect_archive(load_settings(back / NODE_FILE)) == before
 
 
 def test_a_file_that_is_lost_keeps_no_later_day_in_the_store(tmp_path: Path):
     """An empty folder does, which may be one that is not mounted."""
     member = founded(tmp_path, "sp1")["sp1"]
     member.has(traffic([member], 6))
-    old_days = OldDaysSettings(folder=tmp_path / "old", after_days=30)
+    old_days = ArchivedDaysSettings(folder=tmp_path / "old", after_days=30)
     old_days.folder.mkdir()
 
     days = "UPDATE archive SET time = 1 + (sequence - 1) / 2 * 86400000000"
@@ -247,14 +251,14 @@ def test_a_file_that_is_lost_keeps_no_later_day_in_the_store(tmp_path: Path):
     async def seal() -> date | None:
         async with Store(member.store) as store:
             await store.write(lambda connection: connection.execute(days).rowcount)
-            await store.write(lambda connection: keep_setting(connection, FOLDER, str(old_days.folder)))
-            return await seal_next(member.settings, old_days, ZoneInfo("UTC"), store, LATER)
+            await store.write(lambda connection: save_setting(connection, FOLDER, str(old_days.folder)))
+            return await archive_next_day(member.settings, old_days, ZoneInfo("UTC"), store, LATER)
 
     assert [asyncio.run(seal()), asyncio.run(seal())] == [date(1970, 1, 1), date(1970, 1, 2)]
     first, second = sorted(old_days.folder.iterdir())
     second.unlink()
     away = first.rename(tmp_path / "away")
-    with pytest.raises(FolderAwayError, match="mount the folder"):
+    with pytest.raises(ArchiveFolderMissingError, match="mount the folder"):
         asyncio.run(seal())
     away.rename(first)
     assert asyncio.run(seal()) == date(1970, 1, 3)
@@ -263,6 +267,6 @@ def test_a_file_that_is_lost_keeps_no_later_day_in_the_store(tmp_path: Path):
 def test_check_says_beforehand_that_the_folder_cannot_be_used(tmp_path: Path):
     settings = Node("sp1", tmp_path, MemoryLedger()).settings
     for folder, verdict in ((tmp_path, "ok"), (tmp_path / "not mounted", "warning")):
-        old_days = OldDaysSettings(folder=folder)
-        [found] = elsewhere(settings.model_copy(update={"old_days": old_days}))
+        old_days = ArchivedDaysSettings(folder=folder)
+        [found] = check_destinations(settings.model_copy(update={"old_days": old_days}))
         assert (found.subject, found.verdict, str(folder) in found.text) == ("old days", verdict, True)

@@ -10,36 +10,36 @@ from types import SimpleNamespace
 import pytest
 from running_node import free_ports, yakujo
 
-from node.backup.restoring import bring_back
-from node.backup.taking import LOCK, Backup, KeptFile, take
-from node.backup.vault import PIECES, Vault, VaultError, begin, card_of, key_for
+from node.backup.create import LOCK, BackupFile, BackupManifest, take_backup
+from node.backup.restore import restore_backup
+from node.backup.vault import PIECES, Vault, VaultError, create_vault, decrypt_vault_key, read_vault_header
 from node.keys.node_keys import new_encryption_key
+from node.setup.package_data import shared_folder
 from node.setup.settings import load_settings
-from node.setup.shipped import shared_folder
 from node.store.store import STORE_FILE, close_store, open_store
 
 
 def test_a_piece_is_kept_once_and_comes_back(tmp_path: Path):
     reader = new_encryption_key()
-    _, key = begin(tmp_path, reader.public)
+    _, key = create_vault(tmp_path, reader.public)
     vault, piece = Vault(tmp_path, key), secrets.token_bytes(100_000)
     name, grown = vault.put(piece)
     assert grown > len(piece)
     assert vault.put(piece) == (name, 0)
-    card = card_of(tmp_path)
+    card = read_vault_header(tmp_path)
     assert card is not None
-    assert Vault(tmp_path, key_for(card, reader.private)).get(name) == piece
+    assert Vault(tmp_path, decrypt_vault_key(card, reader.private)).get(name) == piece
 
 
 def test_another_reader_is_refused(tmp_path: Path):
-    card, _ = begin(tmp_path, new_encryption_key().public)
+    card, _ = create_vault(tmp_path, new_encryption_key().public)
     with pytest.raises(VaultError, match="made for another reader"):
-        key_for(card, new_encryption_key().private)
+        decrypt_vault_key(card, new_encryption_key().private)
 
 
 def test_a_piece_that_was_changed_or_moved_is_refused(tmp_path: Path):
     """Whoever keeps the vault cannot pass off one piece as another."""
-    _, key = begin(tmp_path, new_encryption_key().public)
+    _, key = create_vault(tmp_path, new_encryption_key().public)
     vault = Vault(tmp_path, key)
     names = [vault.put(text)[0] for text in (b"one", b"two")]
     one, two = (next((tmp_path / PIECES).glob(f"*/{name}")) for name in names)
@@ -51,24 +51,24 @@ def test_a_piece_that_was_changed_or_moved_is_refused(tmp_path: Path):
 
 
 def test_a_node_is_brought_back_whole_or_not_at_all(tmp_path: Path):
-    _, key = begin(tmp_path / "vault", new_encryption_key().public)
+    _, key = create_vault(tmp_path / "vault", new_encryption_key().public)
     vault, node = Vault(tmp_path / "vault", key), tmp_path / "node"
     pieces = {"node.toml": vault.put(b"whole")[0], "keys/sp.key": "lost"}
-    files = tuple(KeptFile(path=path, mode=0o600, pieces=(name,)) for path, name in pieces.items())
-    made = Backup(at=datetime.now(UTC), sp="sp1", sequence=0, size=0, root="", files=files)
-    vault.keep_list("20261120T000000Z", made.model_dump_json().encode())
+    files = tuple(BackupFile(path=path, mode=0o600, pieces=(name,)) for path, name in pieces.items())
+    made = BackupManifest(at=datetime.now(UTC), sp="sp1", sequence=0, size=0, root="", files=files)
+    vault.put_manifest("20261120T000000Z", made.model_dump_json().encode())
     with pytest.raises(VaultError, match="cannot be read"):
-        bring_back(vault, None, node)
+        restore_backup(vault, None, node)
     assert list(node.iterdir()) == []
 
 
 def test_what_no_backup_uses_is_deleted(tmp_path: Path):
-    _, key = begin(tmp_path, new_encryption_key().public)
+    _, key = create_vault(tmp_path, new_encryption_key().public)
     vault = Vault(tmp_path, key)
     kept, gone = (vault.put(text)[0] for text in (b"kept", b"gone"))
-    vault.keep_list("20261120T000000Z", b"[]")
-    assert vault.forget(["20261120T000000Z"], [kept]) == 1
-    assert (vault.get(kept), vault.backups()) == (b"kept", [])
+    vault.put_manifest("20261120T000000Z", b"[]")
+    assert vault.prune(["20261120T000000Z"], [kept]) == 1
+    assert (vault.get(kept), vault.list_backups()) == (b"kept", [])
     with pytest.raises(VaultError, match="cannot be read"):
         vault.get(gone)
 
@@ -78,7 +78,7 @@ def test_two_backups_at_once_are_refused(tmp_path: Path):
     with (tmp_path / LOCK).open("wb") as other:
         fcntl.flock(other, fcntl.LOCK_EX)
         with pytest.raises(VaultError, match="another backup of this node"):
-            take(SimpleNamespace(data_folder=tmp_path), tmp_path, tmp_path / "vault", None)
+            take_backup(SimpleNamespace(data_folder=tmp_path), tmp_path, tmp_path / "vault", None)
 
 
 def test_what_the_settings_name_comes_back_or_is_told(tmp_path: Path):

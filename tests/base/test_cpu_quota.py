@@ -55,4 +55,4 @@ def test_a_system_without_control_groups_has_no_quota(tmp_path: Path):
 def test_a_quota_limits_the_processors(monkeypatch: pytest.MonkeyPatch, quota: int | None, expected: int):
     monkeypatch.setattr("os.sched_getaffinity", lambda _: set(range(16)), raising=False)
     monkeypatch.setattr(settings, "cpu_quota", lambda: quota)
-    assert settings.processors() == expected
+    assert settings.count_processors() == expected

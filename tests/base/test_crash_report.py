@@ -15,7 +15,7 @@ import asyncio, gc, json, logging, sys, threading
 from types import SimpleNamespace
 from lxml import etree
 from canonical.submission import read_submission
-from node.base.logs import LogForm, configure_logging, take_over_errors
+from node.base.logs import LogFormat, configure_logging, capture_library_errors
 from node.daemon import process
 
 RAW = sys.stdin.buffer.read()
@@ -57,8 +57,8 @@ async def run_node(settings, ready):
         raise RuntimeError(f"not known: {error}") from error
 
 process.run_node = run_node
-take_over_errors()
-for form in LogForm.JSON, LogForm.CONSOLE:
+capture_library_errors()
+for form in LogFormat.JSON, LogFormat.CONSOLE:
     configure_logging(form)
     assert process.serve(SimpleNamespace(sp="sp1")) == 70
     print("=" * 9, file=sys.stderr)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from node.base.requests import NoAnswerError, answer_all, ask, tell
+from node.base.requests import NoResponseError, queue_request, send_request, serve_requests
 
 
 async def test_questions_are_answered_and_orders_are_done_once(tmp_path: Path) -> None:
@@ -18,9 +18,9 @@ async def test_questions_are_answered_and_orders_are_done_once(tmp_path: Path) -
         done.append(asked)
         return asked.upper()
 
-    tell(tmp_path, b"order")
-    node = asyncio.create_task(answer_all(tmp_path, answer))
-    assert await asyncio.to_thread(ask, tmp_path, b"question") == b"QUESTION"
+    queue_request(tmp_path, b"order")
+    node = asyncio.create_task(serve_requests(tmp_path, answer))
+    assert await asyncio.to_thread(send_request, tmp_path, b"question") == b"QUESTION"
     node.cancel()
     with contextlib.suppress(asyncio.CancelledError):
         await node
@@ -43,9 +43,9 @@ async def test_a_request_that_cannot_be_read_does_not_stop_the_node(
         return asked.upper()
 
     monkeypatch.setattr(Path, "read_bytes", read_as_the_node)
-    tell(tmp_path, b"order")
-    node = asyncio.create_task(answer_all(tmp_path, answer))
-    assert await asyncio.to_thread(ask, tmp_path, b"question") == b"QUESTION"
+    queue_request(tmp_path, b"order")
+    node = asyncio.create_task(serve_requests(tmp_path, answer))
+    assert await asyncio.to_thread(send_request, tmp_path, b"question") == b"QUESTION"
     assert not node.done()
     node.cancel()
     assert list((tmp_path / "requests").iterdir()) == []
@@ -58,13 +58,13 @@ def test_what_root_asks_belongs_to_the_user_of_the_node(
     given = dict[str, tuple[int, int]]()
     monkeypatch.setattr(os, "geteuid", lambda: 0)
     monkeypatch.setattr(os, "chown", lambda path, *owner: given.update({path.suffix or path.name: owner}))
-    tell(tmp_path, b"order")
+    queue_request(tmp_path, b"order")
     owner = tmp_path.stat()
     assert len(given) == 2
     assert set(given.values()) == {(owner.st_uid, owner.st_gid)}
 
 
 def test_a_question_that_nobody_answers_is_taken_back(tmp_path: Path) -> None:
-    with pytest.raises(NoAnswerError, match="nothing was done"):
-        ask(tmp_path, b"question", 0.01)
+    with pytest.raises(NoResponseError, match="nothing was done"):
+        send_request(tmp_path, b"question", 0.01)
     assert list((tmp_path / "requests").iterdir()) == []

@@ -10,20 +10,20 @@ from typing import NamedTuple
 
 import pytest
 
-from adapters.links.fix.possible_resends import PossibleResend, PossibleResends
-from adapters.links.fix.sent_record import SentRecord
-from adapters.links.fix.store import PowerCut
-from adapters.links.folder.files import identity_of, move, write_whole
-from adapters.links.mqtt.arrivals import MqttMessage, MqttOrigins
-from node.backup.restoring import bring_back
-from node.backup.sealing_days import _copied
-from node.backup.taking import Backup, KeptFile
-from node.backup.vault import Vault, begin
+from adapters.links.fix.possible_resends import PossibleResend, ResendQueue
+from adapters.links.fix.sent_record import SentDeliveryLog
+from adapters.links.fix.store import PowerCutRecovery
+from adapters.links.folder.files import move, stat_identity, write_atomically
+from adapters.links.mqtt.origins import MqttMessage, MqttOrigins
+from node.backup.create import BackupFile, BackupManifest
+from node.backup.day_archiving import _copied
+from node.backup.restore import restore_backup
+from node.backup.vault import Vault, create_vault
 from node.base.private_file import write_private
-from node.keys.file_form import replace, write_new
+from node.keys.file_format import replace, write_new
 from node.keys.node_keys import new_encryption_key
 from node.keys.wrapping import ClearWrapping
-from node.setup.node_folder import write_tree
+from node.setup.node_folder import write_toml_data
 
 ROOT = Path(__file__).parent.parent.parent
 
@@ -58,17 +58,17 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[Done]:
 
 
 def answered(folder: Path) -> None:
-    write_whole(folder, "answer.fix", b"8=FIX.4.4")
+    write_atomically(folder, "answer.fix", b"8=FIX.4.4")
 
 
 def repeated_by_fix(folder: Path) -> None:
-    PossibleResends(folder, "client").add([PossibleResend("1.2", b"8=FIX.4.4")])
+    ResendQueue(folder, "client").add([PossibleResend("1.2", b"8=FIX.4.4")])
 
 
 def compacted(folder: Path) -> None:
     for part in ("session", "seqnums"):
         (folder / f"client.{part}").write_text(f"{1:020d} : {1:020d}")
-    SentRecord(folder, "client").close()
+    SentDeliveryLog(folder, "client").close()
 
 
 def heard_over_mqtt(folder: Path) -> None:
@@ -77,12 +77,12 @@ def heard_over_mqtt(folder: Path) -> None:
 
 def backed_up(folder: Path) -> None:
     """And brought back."""
-    _, key = begin(folder / "vault", new_encryption_key().public)
+    _, key = create_vault(folder / "vault", new_encryption_key().public)
     vault = Vault(folder / "vault", key)
-    file = KeptFile(path="keys/sp.key", mode=0o600, pieces=(vault.put(secrets.token_bytes(99))[0],))
-    made = Backup(at=datetime.now(UTC), sp="sp1", sequence=0, size=0, root="", files=(file,))
-    vault.keep_list("20261120T000000Z", made.model_dump_json().encode())
-    bring_back(vault, None, folder / "node")
+    file = BackupFile(path="keys/sp.key", mode=0o600, pieces=(vault.put(secrets.token_bytes(99))[0],))
+    made = BackupManifest(at=datetime.now(UTC), sp="sp1", sequence=0, size=0, root="", files=(file,))
+    vault.put_manifest("20261120T000000Z", made.model_dump_json().encode())
+    restore_backup(vault, None, folder / "node")
 
 
 def replaced_key(folder: Path) -> None:
@@ -94,9 +94,9 @@ KEPT: dict[str, Callable[[Path], object]] = {
     "an answer": answered,
     "what FIX sends again": repeated_by_fix,
     "what FIX has sent": compacted,
-    "numbers that FIX leaves out": lambda folder: PowerCut(folder, "client").skip_numbers("this run"),
+    "numbers that FIX leaves out": lambda folder: PowerCutRecovery(folder, "client").skip_numbers("this run"),
     "what came over MQTT": heard_over_mqtt,
-    "settings": lambda folder: write_tree(folder / "node.toml", {"sp": "sp1"}),
+    "settings": lambda folder: write_toml_data(folder / "node.toml", {"sp": "sp1"}),
     "keys": lambda folder: write_private(folder / "cluster.secret", b"secret"),
     "key files": replaced_key,
     "a backup": backed_up,
@@ -124,7 +124,7 @@ def test_a_file_that_was_taken_is_not_there_twice(tmp_path: Path, asked: list[Do
     move(
         tmp_path / "in" / "orders.csv",
         tmp_path / "done" / "orders.csv",
-        identity_of(tmp_path / "in" / "orders.csv"),
+        stat_identity(tmp_path / "in" / "orders.csv"),
     )
     [renamed, *synced] = asked
     assert {done.about for done in synced} == renamed.folders
@@ -139,7 +139,7 @@ def test_a_sealed_day_is_on_disk_under_its_name(tmp_path: Path, asked: list[Done
 ELSEWHERE = {
     "adapters/durable_files.py": "put_in_place itself",
     "adapters/links/folder/files.py": "moves what clients have written, and syncs both folders",
-    "adapters/links/fix/sessions.py": "is made anew at each start",
+    "adapters/links/fix/quickfix_config.py": "is made anew at each start",
     "node/inspection/heartbeat.py": "is made anew every few seconds",
     "node/recovery/restore.py": "syncs a sealed store and its folder",
     "node/recovery/downgrade.py": "syncs the folder",

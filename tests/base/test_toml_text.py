@@ -2,7 +2,7 @@
 
 import pytest
 
-from adapters.toml_text import toml_of
+from adapters.toml_text import parse_toml
 
 MISTAKES = {
     "sp = “sp1”": 'line 1, column 6: type " in the place of “',
@@ -30,5 +30,5 @@ MISTAKES = {
 @pytest.mark.parametrize("written", MISTAKES)
 def test_a_mistake_is_told_with_its_remedy(written: str):
     with pytest.raises(ValueError, match="line") as caught:
-        toml_of(written.encode())
+        parse_toml(written.encode())
     assert MISTAKES[written] in str(caught.value)

@@ -24,18 +24,23 @@ from canonical.encoding import canonical_bytes, from_canonical_bytes
 from canonical.rules import Rules
 from canonical.rules.charges import BANDS_MAX, TARIFFS_MAX
 from node.trials.bench.diagnosis_deals import REMAINDER, draw_deal
-from node.trials.bench.diagnosis_figures import stated
-from node.trials.bench.diagnosis_pairs import Pair, erroneous, planted, sides_of
-from node.trials.bench.diagnosis_verdict import believed, judged
+from node.trials.bench.diagnosis_figures import compute_side
+from node.trials.bench.diagnosis_pairs import (
+    MismatchedPair,
+    build_sides,
+    draw_convention_pair,
+    draw_error_pair,
+)
+from node.trials.bench.diagnosis_verdict import find_false_cause, score_diagnosis
 
 SAMPLE = 400
 SEEDS = st.integers(min_value=0, max_value=2**32)
 ADAPTER = TypeAdapter(Diagnosis)
 
 
-def pair_of(seed: int) -> Pair:
+def pair_of(seed: int) -> MismatchedPair:
     """A pair with a convention or an error, alike often."""
-    return (planted if seed % 2 else erroneous)(Random(seed))
+    return (draw_convention_pair if seed % 2 else draw_error_pair)(Random(seed))
 
 
 def mirrored(sides: Sides) -> Sides:
@@ -63,8 +68,8 @@ def test_exchanged_sides_give_the_mirrored_diagnosis(seed: int):
 @settings(max_examples=30, deadline=None)
 def test_equal_figures_have_no_cause(seed: int):
     deal = draw_deal(Random(seed))
-    figures = stated(deal)
-    assert diagnose(sides_of(deal, figures, figures)) is None
+    figures = compute_side(deal)
+    assert diagnose(build_sides(deal, figures, figures)) is None
 
 
 @given(SEEDS)
@@ -102,8 +107,8 @@ def test_the_same_on_every_node():
     script = (
         "import hashlib; from random import Random; from canonical.diagnosis import diagnose;"
         "from canonical.encoding import canonical_bytes;"
-        "from node.trials.bench.diagnosis_pairs import planted;"
-        "draw = Random(7); found = [diagnose(planted(draw).sides) for _ in range(40)];"
+        "from node.trials.bench.diagnosis_pairs import draw_convention_pair;"
+        "draw = Random(7); found = [diagnose(draw_convention_pair(draw).sides) for _ in range(40)];"
         "print(hashlib.sha256(b''.join(canonical_bytes(each) for each in found)).hexdigest())"
     )
     told = [
@@ -126,29 +131,29 @@ def test_planted_conventions_are_found():
     `yakujo bench diagnosis` tells the figures of ten thousand.
     """
     random = Random(20261120)
-    pairs = [planted(random) for _ in range(SAMPLE)]
+    pairs = [draw_convention_pair(random) for _ in range(SAMPLE)]
     found = [(pair, diagnose(pair.sides)) for pair in pairs]
     for cause in (cause for _, diagnosis in found if diagnosis is not None for cause in diagnosis.causes):
         assert "broker" in in_english(cause)
         assert "ブローカー" in in_japanese(cause)
-    missed = [pair.family for pair, diagnosis in found if not judged(pair, diagnosis).found]
+    missed = [pair.family for pair, diagnosis in found if not score_diagnosis(pair, diagnosis).found]
     assert len(missed) <= SAMPLE / 100, missed
 
 
 def test_errors_are_no_conventions():
     """An amount that is off by more than the smallest unit is hardly ever taken for a convention."""
     random = Random(20261120)
-    pairs = [pair for pair in (erroneous(random) for _ in range(SAMPLE)) if pair.off > 1]
-    taken = [pair.family for pair in pairs if believed(pair, diagnose(pair.sides)) is not None]
+    pairs = [pair for pair in (draw_error_pair(random) for _ in range(SAMPLE)) if pair.off > 1]
+    taken = [pair.family for pair in pairs if find_false_cause(pair, diagnose(pair.sides)) is not None]
     assert len(taken) <= SAMPLE / 50, taken
 
 
 def test_two_currencies_are_not_computed_with():
     """A hundred dollars are not a hundred yen: what each side says is told, and no convention is made up."""
     deal = draw_deal(Random(2), 2)
-    block, funds = stated(deal)
+    block, funds = compute_side(deal)
     foreign = [{**fund, "commission": f"{fund['commission']} EUR", "fees": "stamp 5 EUR"} for fund in funds]
-    diagnosis = diagnose(sides_of(deal, (block, foreign), (block, funds)))
+    diagnosis = diagnose(build_sides(deal, (block, foreign), (block, funds)))
     assert diagnosis is not None
     assert [(cause.field, cause.kind, cause.broker.figure) for cause in diagnosis.causes] == [
         ("commission", Kind.STATED, foreign[0]["commission"]),
@@ -161,7 +166,7 @@ def test_two_currencies_are_not_computed_with():
 def test_the_pairs_rest_on_the_shared_calculation(seed: int):
     """What the measurement takes for the rules is what the shared calculation takes for them."""
     deal = draw_deal(Random(seed))
-    block, funds = stated(deal)
+    block, funds = compute_side(deal)
     portions = [
         {"account": {"code": f"F{number}", "scheme": "jasdec"}, "quantity": Decimal(quantity)}
         for number, quantity in enumerate(deal.quantities, 1)
@@ -180,9 +185,9 @@ def test_the_pairs_rest_on_the_shared_calculation(seed: int):
 def test_a_large_block_is_looked_at_in_part():
     """The work is bounded, and what was not looked at is told."""
     deal = draw_deal(Random(1), FUNDS_LOOKED_AT_MAX + 50)
-    block, funds = stated(deal)
+    block, funds = compute_side(deal)
     wrong = [{**fund, "net": "1"} for fund in funds]
-    diagnosis = diagnose(sides_of(deal, (block, wrong), (block, funds)))
+    diagnosis = diagnose(build_sides(deal, (block, wrong), (block, funds)))
     assert diagnosis is not None
     assert (diagnosis.funds, diagnosis.funds_looked_at) == (FUNDS_LOOKED_AT_MAX + 50, FUNDS_LOOKED_AT_MAX)
     [cause] = diagnosis.causes
@@ -194,9 +199,9 @@ def test_causes_are_bounded():
     """Two hundred funds that each part for a reason of their own do not make a message without end."""
     random = Random(3)
     deal = draw_deal(random, 150)
-    block, funds = stated(deal)
+    block, funds = compute_side(deal)
     wrong = [{**fund, "isin": f"JP{number:010}"} for number, fund in enumerate(funds)]
-    diagnosis = diagnose(sides_of(deal, (block, wrong), (block, funds)))
+    diagnosis = diagnose(build_sides(deal, (block, wrong), (block, funds)))
     assert diagnosis is not None
     assert (len(diagnosis.causes), diagnosis.more_causes) == (CAUSES_MAX, 150 - CAUSES_MAX)
 
@@ -216,8 +221,8 @@ def test_candidates_are_bounded(monkeypatch: pytest.MonkeyPatch):
     tariff = {"bands": bands, "minimum": 1000, "maximum": 900_000, "discount_percent": 5}
     venues = (f"X{number:03}" for number in range(TARIFFS_MAX - 1))
     tariffs = [*({"venue": venue, **tariff} for venue in venues), tariff]
-    block, funds = stated(deal)
+    block, funds = compute_side(deal)
     wrong = [{**fund, "commission": str(100_003 + 7 * number)} for number, fund in enumerate(funds)]
     rules = Rules.model_validate({"commission": {"tariffs": tariffs}})
-    diagnose(replace(sides_of(deal, (block, wrong), (block, funds)), rules=rules))
+    diagnose(replace(build_sides(deal, (block, wrong), (block, funds)), rules=rules))
     assert 100 < max(len(made) for _, made in tried.values()) <= CANDIDATES_MAX + 10

@@ -9,7 +9,7 @@ from canonical.diagnosis import FundSides, Kind, diagnose
 from canonical.diagnosis.english import in_english
 from canonical.diagnosis.japanese import in_japanese
 from canonical.diagnosis.written import grouped
-from node.trials.bench.diagnosis_pairs import planted
+from node.trials.bench.diagnosis_pairs import draw_convention_pair
 
 OPTIONAL = ("gross", "venue", "order_format")
 FIGURES = ("quantity", "price", "gross", "commission", "consumption_tax", "accrued", "net")
@@ -45,7 +45,7 @@ def distorted(random: Random, levels: list[dict[str, str]]) -> list[dict[str, st
 def test_every_cause_has_a_sentence_in_both_languages():
     random, seen = Random(20261120), Counter()
     for _ in range(400):
-        sides = planted(random).sides
+        sides = draw_convention_pair(random).sides
         funds = sides.funds[:3]
         broker = distorted(random, [sides.broker, *(fund.broker for fund in funds)])
         investor = distorted(random, [sides.investor, *(fund.investor for fund in funds)])

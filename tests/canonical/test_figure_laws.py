@@ -5,10 +5,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from founding import BROKER, INVESTOR
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
-from told_days import Days, calculated, noticed
+from network_setup import BROKER, INVESTOR
+from trade_days import TradeDays, calculated, noticed
 
 from canonical.contracts.matching.v1.records import Half, Trade, trade_key
 from canonical.result import TradeStatus
@@ -90,7 +90,7 @@ def counted(figures: Figures) -> Counter[str]:
 def test_what_is_counted_is_what_the_contract_knows(said: list[Step]):
     """At every position, also when it is counted later."""
     with TemporaryDirectory() as folder:
-        days = Days(Path(folder) / "yakujo.db")
+        days = TradeDays(Path(folder) / "yakujo.db")
         known: list[Counter[str]] = []
         for number, (sender, words) in enumerate(said):
             days.say(sender, *words, at=f"09:{number:02}:00")

@@ -5,7 +5,7 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 import pytest
-from adopted import calendars, market, markets
+from adopted_markets import calendars, market, markets
 from trades import BROKER, INVESTOR, TOKYO, Replica, message, submission
 
 from canonical.calculation.settlement import settlement_date

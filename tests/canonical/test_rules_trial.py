@@ -13,7 +13,7 @@ from canonical.calendar import Calendar
 from canonical.encoding import canonical_bytes
 from canonical.rules.spread import Remainder
 from node.rules.document import load_rules
-from node.rules.trial import try_trade
+from node.rules.trial import calculate_sample_trade
 
 CONF = Path(__file__).parent.parent.parent / "conf"
 HEAD = """\
@@ -94,7 +94,7 @@ def test_a_trade_settles_as_in_its_market(written: Any, tmp_path: Path):
         path = tmp_path / f"{isin}.json"
         path.write_bytes(canonical_bytes(message({"instruction": "A1", "funds": ["F1 30000"], "isin": isin})))
         rules = load_rules(written(TABLE)).rules
-        tried = try_trade(rules, path, Remainder.LARGER_FRACTION, (open_days, closed), (london,))
+        tried = calculate_sample_trade(rules, path, Remainder.LARGER_FRACTION, (open_days, closed), (london,))
         found.append(tried.settlement_date)
     assert found == [date(2026, 11, 25), date(2026, 11, 24)]
 

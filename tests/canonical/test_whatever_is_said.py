@@ -24,7 +24,7 @@ from canonical.rules import BLOCK_FIELDS, FUND_FIELDS, SETTLEMENT_FIELDS, Rules
 from canonical.rules.charges import Level
 from canonical.submission import Submission
 from canonical.trade import FundFigures
-from node.clients.known_fields import WITH_EARLIER_RELEASES, is_unknown_kind
+from node.clients.known_fields import WITH_EARLIER_RELEASES, needs_newer_release
 
 OUTCOME = TypeAdapter[AnyOutcome](AnyOutcome)
 EVENING = MORNING.replace(hour=18)
@@ -67,7 +67,7 @@ def test_every_entry_is_answered(
     """Receipt, rejection or result: each has one byte form, and is told to both sides in words."""
     replica = Replica(contract=contract, rules=rules, time=EVENING, calendars=tuple(calendars))
     for entry in entries:
-        if contract in WITH_EARLIER_RELEASES and any(map(is_unknown_kind, entry.messages)):
+        if contract in WITH_EARLIER_RELEASES and any(map(needs_newer_release, entry.messages)):
             continue  # a node passes over it
         outcomes = replica.apply(entry)
         assert outcomes or isinstance(entry.messages[0], Reminder)

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 import pytest
-from worked import FOLDER, native, results, shown, worked
+from worked_examples import FOLDER, native, results, shown, worked
 
 PATHS = sorted(FOLDER.glob("*.toml"))
 

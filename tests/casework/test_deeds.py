@@ -6,21 +6,21 @@ from datetime import date, timedelta
 from pathlib import Path
 
 import pytest
-from acts import signed
-from casework import deed, did, known
-from forging import act, delegate, public_state, say
-from founding import BROKER, INVESTOR, RIVAL, keys_of
+from forged_blocks import act, delegate, public_state, say
+from governance_acts import signed
 from memory_ledger import MemoryLedger
+from network_setup import BROKER, INVESTOR, RIVAL, keys_of
 from scene import Scene, in_folder, running
+from trade_notes import deed, did, known
 
 from node.audit.audit import audit
 from node.audit.keys import AuditKeys
-from node.governance.key_grants import deed_grants, grantee_of_sp
-from node.inspection.view import View
+from node.governance.key_grants import find_sp_keys, user_action_grants
+from node.inspection.store_reader import StoreReader
 from node.keys.keyring import KeyRing
 from node.ledger import entry as entries
 from node.ledger.entry import EntryKind, UnknownEntry, decode_entry
-from node.network.act import Shred
+from node.network.act import DestroyDay
 from node.recovery.restore import restore_store
 from node.store.store import STORE_FILE
 
@@ -72,7 +72,7 @@ async def test_a_destroyed_day_takes_its_deeds_with_it(scene: Scene):
             node.today = DAY + timedelta(days=1)
         did(scene.sp2, deed("2"))
         await scene.settled()
-        order = signed(Shred(institution=INVESTOR, number=1, day=DAY), network=scene.sp2.network)
+        order = signed(DestroyDay(institution=INVESTOR, number=1, day=DAY), network=scene.sp2.network)
         await say(scene, scene.sp2, act(order))
         for node in (scene.sp2, scene.sp3):
             await node.stop()
@@ -127,8 +127,10 @@ async def test_an_sp_that_comes_later_is_granted_what_was_done(tmp_path: Path):
         await say(scene, scene.sp2, delegate(INVESTOR, "sp3", 1))
         assert known(scene.sp3) == []
         with closing(scene.sp2.reading()) as connection:
-            view = View(scene.sp2.settings, scene.sp2.network, connection)
-            granted = deed_grants(view, INVESTOR, grantee_of_sp(view, INVESTOR, "sp3").of_day, None, None)
+            view = StoreReader(scene.sp2.settings, scene.sp2.network, connection)
+            granted = user_action_grants(
+                view, INVESTOR, find_sp_keys(view, INVESTOR, "sp3").of_day, None, None
+            )
         await say(scene, scene.sp2, *granted)
         assert known(scene.sp3) == known(scene.sp2) == [deed("1"), deed("2")]
         assert scene.sp1.rows("SELECT * FROM deed") == []

@@ -8,17 +8,17 @@ from pathlib import Path
 
 import pytest
 from audits import own
-from casework import heard, says, word
-from forging import say, stated
-from founding import BROKER, INVESTOR, identity_of
+from forged_blocks import say, stated
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, identity_of
 from scene import Node, Scene, in_folder, outcomes, running
+from trade_notes import heard, says, word
 
 from canonical.encoding import canonical_bytes
 from node.audit.audit import audit
-from node.network.act import Shred
-from node.publishing.outbox import queue_beside
+from node.network.act import DestroyDay
+from node.publishing.outbox import queue_casework
 from node.recovery.restore import restore_store
 from node.store.store import STORE_FILE
 
@@ -54,7 +54,7 @@ async def test_nobody_speaks_for_an_institution_that_it_does_not_act_for(scene: 
     async with running(scene):
         await scene.settled()
         with closing(sqlite3.connect(scene.sp1.folder / STORE_FILE)) as connection, connection:
-            queue_beside(connection, "word", canonical_bytes(word()), BROKER, BROKER, INVESTOR)
+            queue_casework(connection, "word", canonical_bytes(word()), BROKER, BROKER, INVESTOR)
         await scene.settled()
         assert heard(scene.sp1).said == heard(scene.sp2).said == ()
 
@@ -85,8 +85,8 @@ async def test_a_reminder_stands_until_the_other_side_says_something(scene: Scen
         await scene.settled()
         says(scene.sp2, word(saying="reminder", text=""), word("2"))
         await scene.settled()
-        assert heard(scene.sp1).asks(BROKER)
-        assert not heard(scene.sp1).asks(INVESTOR)
+        assert heard(scene.sp1).awaits_reply_from(BROKER)
+        assert not heard(scene.sp1).awaits_reply_from(INVESTOR)
         says(scene.sp1, word("3", institution=BROKER))
         await scene.settled()
         assert heard(scene.sp2).reminder is None
@@ -110,7 +110,7 @@ async def test_a_destroyed_day_takes_its_words_with_it(scene: Scene):
         says(scene.sp2, word("2"))
         await scene.sp2.arrives("investor", file(block("A-1", order="B-1")))
         await scene.settled()
-        order = stated(Shred(institution=INVESTOR, number=1, day=DAY), identity_of(INVESTOR))
+        order = stated(DestroyDay(institution=INVESTOR, number=1, day=DAY), identity_of(INVESTOR))
         await say(scene, scene.sp2, order)
         await restarted(scene.sp1, scene.sp2)
         await scene.settled()

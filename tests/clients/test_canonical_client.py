@@ -4,9 +4,9 @@ import json
 from pathlib import Path
 from typing import Any
 
-from founding import BROKER, INVESTOR, RIVAL, client
 from memory_ledger import MemoryLedger
 from messages import report
+from network_setup import BROKER, INVESTOR, RIVAL, client
 from scene import Node, digest, in_folder, running
 
 from canonical.answer import Answer, AnswerStatus

@@ -5,11 +5,11 @@ from decimal import Decimal
 from typing import Any
 
 import pytest
-from founding import BROKER, INVESTOR, RIVAL, SERVED, founded, lei, network
+from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded, lei, network
 
 from canonical.message import AllocationInstruction, Message
 from canonical.problems import Problem, Rule
-from node.clients.code_lookup import Directory
+from node.clients.code_lookup import MasterDataIndex
 from node.network.network_file import Network
 
 LOCAL = {"local": {"code": "19999", "issuer": "TSE"}}
@@ -31,7 +31,7 @@ def instruction(**changes: Any) -> AllocationInstruction:
 
 
 def resolved(**changes: Any) -> tuple[Message, tuple[Problem, ...]]:
-    return Directory(network()).resolve(instruction(**changes))
+    return MasterDataIndex(network()).resolve(instruction(**changes))
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ def test_a_code_that_lost_its_zeros_is_found():
 @pytest.mark.parametrize("said", ["F-7", "f-7 ", "Ｆ-7"])
 def test_a_code_is_found_however_its_list_was_typed(known: str, said: str):
     """Nobody sees a space behind a code that was copied into the master data."""
-    directory = Directory(founded(SERVED, also=(known,)))
+    directory = MasterDataIndex(founded(SERVED, also=(known,)))
     account = {"code": said, "scheme": "proprietary"}
     message, problems = directory.resolve(
         instruction(allocations=({"account": account, "quantity": Decimal(100)},))
@@ -87,7 +87,7 @@ def test_a_code_is_found_however_its_list_was_typed(known: str, said: str):
 def test_a_security_is_found_however_its_code_was_typed(known: str, said: dict[str, str]):
     """One such entry of the master data would else have the node reject each trade in it."""
     listed = {"isin": "JP3435000009", "japan_code": known, "name": "Sony Group"}
-    directory = Directory(founded(SERVED, plan={"securities": [listed]}))
+    directory = MasterDataIndex(founded(SERVED, plan={"securities": [listed]}))
     message, problems = directory.resolve(instruction(instrument=said))
     assert problems == ()
     assert message.terms.instrument.isin == "JP3435000009"
@@ -95,7 +95,7 @@ def test_a_security_is_found_however_its_code_was_typed(known: str, said: dict[s
 
 def test_a_security_with_something_else_for_its_code_is_known_by_its_isin():
     listed = {"isin": "JP3435000009", "japan_code": "SONY", "name": "Sony Group"}
-    directory = Directory(founded(SERVED, plan={"securities": [listed]}))
+    directory = MasterDataIndex(founded(SERVED, plan={"securities": [listed]}))
     message, problems = directory.resolve(instruction(instrument={"isin": "JP3435000009"}))
     assert problems == ()
     assert message.terms.instrument.model_dump(exclude_none=True) == {"isin": "JP3435000009"}
@@ -103,7 +103,7 @@ def test_a_security_with_something_else_for_its_code_is_known_by_its_isin():
 
 def test_codes_that_differ_in_letter_case_alone_are_two():
     """What is written otherwise may then be either."""
-    directory = Directory(founded(SERVED, also=("ab", "AB")))
+    directory = MasterDataIndex(founded(SERVED, also=("ab", "AB")))
     for said, found in (("ab", 0), ("AB", 0), ("Ab", 1)):
         part = {"account": {"code": said}, "quantity": Decimal(100)}
         assert len(directory.resolve(instruction(allocations=(part,)))[1]) == found
@@ -164,7 +164,7 @@ def test_all_that_is_not_known_is_told_at_once():
 def test_firms_without_a_relationship_are_told():
     known = network().model_dump(mode="json", exclude_none=True)
     lonely = Network.model_validate({**known, "relationships": known["relationships"][1:]})
-    _, problems = Directory(lonely).resolve(instruction())
+    _, problems = MasterDataIndex(lonely).resolve(instruction())
     assert [p.rule for p in problems] == [Rule.NOT_ALLOWED]
 
 
@@ -175,7 +175,7 @@ def test_codes_are_looked_up_in_a_message_that_is_refused_already():
         "terms": {"instrument": {"isin": "JP3902900004"}, "side": "no side"},
         "funds": [{"account": {"code": 7}}],
     }
-    found = Directory(network()).unknown_in(document)
+    found = MasterDataIndex(network()).find_unknown_codes(document)
     assert [(p.path, p.rule) for p in found] == [
         ("broker/bic", Rule.UNKNOWN_PARTY),
         ("terms/instrument/isin", Rule.UNKNOWN_INSTRUMENT),

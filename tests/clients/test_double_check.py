@@ -3,23 +3,23 @@
 from datetime import date
 
 import pytest
-from founding import BROKER, INVESTOR, client, network
 from iso_trade import PLAIN, TAX, trade
-from native_words import claim, instruction, party
+from native_messages import claim, instruction, party
+from network_setup import BROKER, INVESTOR, client, network
 
-from adapters.mapping.mapping import Read
+from adapters.mapping.mapping import MappingResult
 from canonical.calendar import Calendar
 from node.clients.client import Client
-from node.clients.code_lookup import Directory
-from node.clients.defaults import DoubleCheck
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.defaults import ConsistencyChecker
 
 JPX = Calendar(name="JPX", first=date(2026, 1, 1), last=date(2026, 12, 31), closed=(date(2026, 11, 23),))
 
 
-def read(**parts: str) -> Read:
+def read(**parts: str) -> MappingResult:
     """What the asset manager's message says, in a network with a calendar."""
     known = network().model_copy(update={"calendars": (JPX,)})
-    return trade(DoubleCheck(Directory(known)), INVESTOR, **parts)
+    return trade(ConsistencyChecker(MasterDataIndex(known)), INVESTOR, **parts)
 
 
 def coded(code: str, issuer: str) -> str:
@@ -80,7 +80,7 @@ def test_a_code_for_the_settlement_date_is_the_calendar_s(code: str, day: int):
 
 
 def test_a_code_without_a_calendar_asks_for_the_date():
-    complete = DoubleCheck(Directory(network()))
+    complete = ConsistencyChecker(MasterDataIndex(network()))
     [problem] = trade(complete, INVESTOR, settles="<Cd><Cd>TTWO</Cd></Cd>").problems
     assert (problem.field, problem.path) == ("TradDtls/SttlmDt/Cd/Cd", "terms.settlement_date")
 
@@ -114,7 +114,9 @@ def test_a_price_in_percent_is_that_of_one_unit(kind: tuple[tuple[str, str], ...
     """FIX says so of a bond's price: half the face amount costs half of it."""
     manager = Client(client("fix"), network(), None)
     [decoded] = manager.decode(instruction("J1", *kind))
-    said = manager.read("J", (decoded,), manager.given(None, "0" * 64), DoubleCheck(Directory(network())))
+    said = manager.read(
+        "J", (decoded,), manager.given(None, "0" * 64), ConsistencyChecker(MasterDataIndex(network()))
+    )
     assert said.problems == ()
     assert said.messages[0].model_dump(mode="json")["block"]["price"]["value"] == price
 
@@ -150,6 +152,6 @@ def test_a_trade_has_one_firm_on_the_other_side(
     raw = instruction("X1", parties=parties) if kind == "J" else claim("X1", ("808", "1"), parties=parties)
     sender = Client(client(name), network(), None)
     [decoded] = sender.decode(raw)
-    complete = DoubleCheck(Directory(network()))
+    complete = ConsistencyChecker(MasterDataIndex(network()))
     problems = sender.read(kind, (decoded,), sender.given(None, "0" * 64), complete).problems
     assert [told in problem.text for problem in problems] == [True] * bool(told)

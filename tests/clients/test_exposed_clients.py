@@ -8,9 +8,9 @@ from fix_peers import session
 from released_nodes import RELEASED, unpacked, with_free_ports
 from running_node import Daemon, as_data, until, yakujo
 
-from node.clients.exposed import exposed_at, note_exposed
-from node.setup.settings import ClientSettings, SettingsError, client_in
-from node.store.store import STORE_FILE, close_store, keep_setting, open_store
+from node.clients.exposed_clients import read_exposed_clients, record_exposed_clients
+from node.setup.settings import ClientSettings, SettingsError, load_client_settings
+from node.store.store import STORE_FILE, close_store, open_store, save_setting
 
 FIX = Path(__file__).parents[2] / "conf" / "clients" / "broker-fix.toml"
 OPEN = "127.1"  # only this machine reaches it, and the node cannot know that: it may be a name like any other
@@ -44,13 +44,13 @@ pytestmark = pytest.mark.xdist_group("running node")
 def test_what_protects_a_port(host: str, more: dict[str, object], is_exposed: bool):  # noqa: FBT001 - the case
     """Whoever reaches it must need more than two names."""
     told = session("BRK", more.pop("role", "acceptor"), 9876, host=host, **more)
-    assert (SENTENCE in told.exposed) is is_exposed
+    assert (SENTENCE in told.exposure_warning) is is_exposed
     assert (SENTENCE in told.caution) is is_exposed
 
 
 def client(name: str, host: str, port: int = 9876) -> ClientSettings:
     """A client with a FIX session that nothing protects."""
-    found = client_in(FIX)
+    found = load_client_settings(FIX)
     link = found.link.model_copy(update={"host": host, "port": port})
     return found.model_copy(update={"name": name, "link": link})
 
@@ -78,14 +78,14 @@ def test_which_clients_are_served(
     """is_old: an earlier release has made the store. starts: each with its clients, and whether it runs."""
     with closing(open_store(tmp_path / STORE_FILE)) as store:
         if is_old:
-            keep_setting(store, "network", "any")
+            save_setting(store, "network", "any")
         for clients, runs in starts:
-            assert any(map(exposed_at(tmp_path).fault, clients)) is not runs
+            assert any(map(read_exposed_clients(tmp_path).fault, clients)) is not runs
             if runs:
-                note_exposed(store, clients)
+                record_exposed_clients(store, clients)
             else:
                 with pytest.raises(SettingsError, match=f"client .: {OPEN} {SENTENCE}"):
-                    note_exposed(store, clients)
+                    record_exposed_clients(store, clients)
         close_store(store, tmp_path / STORE_FILE)
 
 

@@ -6,17 +6,17 @@ from datetime import date
 from typing import Any
 
 import pytest
-from founding import client, network
 from mapping_scene import FIX_VERSIONS, fix_bytes, said
+from network_setup import client, network
 
 from adapters.fix_checksum import checksum
-from adapters.formats.fix.dictionary import installed, load
+from adapters.formats.fix.dictionary import get_installed_path, load
 from canonical.calendar import Calendar
 from canonical.result import Difference
 from node.clients.client import Client
-from node.clients.code_lookup import Directory
-from node.clients.parsing import Item, Parser, Ready
-from node.clients.refusals import DirectReply
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.direct_replies import DirectReply
+from node.clients.parsing import Item, MessageParser, ParsedSubmission
 
 HEADER = "49=CLIENT|56=YAKUJO|34=2|52=20261113-02:00:00|"
 DATES = "75=20261113|64=20261117|60=20261113-01:00:00|"
@@ -52,7 +52,7 @@ def of_bytes(raw: bytes, of: str = "fix", calendars: tuple[Calendar, ...] = (), 
     """The same of the bytes."""
     known = network().model_copy(update={"calendars": calendars})
     sender = Client(client(of, **changes), known, None)
-    [found] = Parser(Directory(known)).items(sender, hashlib.sha256(raw).hexdigest(), raw)
+    [found] = MessageParser(MasterDataIndex(known)).items(sender, hashlib.sha256(raw).hexdigest(), raw)
     return found
 
 
@@ -63,7 +63,7 @@ def refusal(found: Item) -> str:
 
 def messages(found: Item) -> list[dict[str, Any]]:
     """What a message says."""
-    assert isinstance(found, Ready), refusal(found)
+    assert isinstance(found, ParsedSubmission), refusal(found)
     return [message.model_dump(mode="json", exclude_none=True) for message in found.submission.messages]
 
 
@@ -234,7 +234,7 @@ def test_a_security_of_a_scheme_that_nobody_knows_goes_by_its_symbol():
 def test_every_reason_for_a_rejection_is_read(version: str):
     """Of the version's own codes: a rejection must not fail for its reason."""
     name = {"FIXT.1.1": "FIX.5.0SP2"}.get(FIX_VERSIONS[version], FIX_VERSIONS[version])
-    codes = load(installed(name)).message("P").members["88"].codes
+    codes = load(get_installed_path(name)).message("P").members["88"].codes
     for code in codes:
         text = f"70=A1|75=20261113|60=20261113-01:00:00|87=1|88={code}|"
         [read] = said(f"{version}/P", fix_bytes(f"35=P|{HEADER}{text}", FIX_VERSIONS[version]))
@@ -246,7 +246,7 @@ def test_words_of_the_other_side_are_ascii_in_plain_fields():
     figures = f"{TERMS.replace('53=', '80=')}862=1|528=A|863=1000|79=F1|381=625000|118=625110|12=100|13=3|"
     text = f"664=K1|666=0|773=2|665=4|{figures}136=1|137=10|139=9|453=1|448=ASMGJPJT|447=B|452=3|"
     found = item("AK", text, "broker", mappings="fix50sp2", reads={"AK": "AK"}, copies={})
-    assert isinstance(found, Ready), refusal(found)
+    assert isinstance(found, ParsedSubmission), refusal(found)
     known = {"mappings": "fix50sp2", "copies": {"confirmation": "AK"}}
     version = {"kind": "fix", "begin_string": "FIXT.1.1"}
     reader = Client(client("fix", format=version, **known), network(), None)

@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from founding import INVESTOR, client
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import INVESTOR, client
 from scene import Node, in_folder, running
 
 

@@ -5,27 +5,27 @@ import re
 from decimal import Decimal
 
 import pytest
-from founding import INVESTOR, client, network
 from iso_trade import text_of
 from messages import block, file, fix
-from mt_words import confirmation
+from mt_messages import confirmation
+from network_setup import INVESTOR, client, network
 from one_fund_trade import allocation
 
 from canonical.problems import Problem
-from node.clients.canonical_client import client_of
+from node.clients.canonical_client import build_client
 from node.clients.client import Client
-from node.clients.code_lookup import Directory
-from node.clients.parsing import Parser, Ready
-from node.clients.refusals import DirectReply
-from node.clients.scale import scale_problems
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.direct_replies import DirectReply
+from node.clients.parsing import MessageParser, ParsedSubmission
+from node.clients.scale import find_scale_problems
 from node.clients.security_kind import KIND
-from node.clients.staff import staff_client, written
-from node.overview.mistakes import mistake
+from node.clients.staff import build_staff_client, encode_staff_messages
+from node.overview.japanese_problems import translate_problem
 
 
-def read(sender: str | Client, raw: bytes) -> Ready | DirectReply:
-    own = client_of(client(sender), network(), "YKJOJPJT") if isinstance(sender, str) else sender
-    parser, digest = Parser(Directory(network())), "a" * 64
+def read(sender: str | Client, raw: bytes) -> ParsedSubmission | DirectReply:
+    own = build_client(client(sender), network(), "YKJOJPJT") if isinstance(sender, str) else sender
+    parser, digest = MessageParser(MasterDataIndex(network())), "a" * 64
     [decoded] = own.decode(raw)
     [item] = parser.read(own, own.mapping_name(decoded.message), (decoded,), digest, None)
     return item
@@ -62,7 +62,7 @@ def test_a_change_of_unit_is_rejected_at_the_amount(
     [problem] = problems("fix", allocation(of_block, of_fund, quantity="20000", side=side, currency="GBP"))
     assert problem.field == field
     assert cause in problem.text
-    assert "数量×単価" in mistake(problem)
+    assert "数量×単価" in translate_problem(problem)
 
 
 @pytest.mark.parametrize(
@@ -94,8 +94,10 @@ def test_files_and_iso_and_mt_messages_are_checked_alike():
 
 
 def test_canonical_json_is_checked_at_its_pointer():
-    sent = written(read("fix", allocation("6=500", "154=500000", quantity="1000")).submission.messages)
-    staff = staff_client(INVESTOR, network())
+    sent = encode_staff_messages(
+        read("fix", allocation("6=500", "154=500000", quantity="1000")).submission.messages
+    )
+    staff = build_staff_client(INVESTOR, network())
     assert problems(staff, sent) == ()
     [problem] = problems(staff, sent.replace(b'"value":"500"', b'"value":"50000"'))
     assert (problem.field, problem.value) == ("/messages/1/funds/0/net/amount", "500000")
@@ -108,10 +110,10 @@ def test_canonical_json_is_checked_at_its_pointer():
 def test_an_amount_with_the_stated_multiplier_is_named(multiplier: str, net: str):
     """This is for mappings that ignore the multiplier's field."""
     messages = read("fix", allocation("6=500", f"154={net}", quantity="1000")).submission.messages
-    [problem] = scale_problems(messages, {"231": Decimal(multiplier)})
+    [problem] = find_scale_problems(messages, {"231": Decimal(multiplier)})
     assert f"times {multiplier} (231)" in problem.text
     plain = read("fix", allocation("6=500", "154=500000", quantity="1000")).submission.messages
-    assert list(scale_problems(plain, {"231": Decimal(multiplier)})) == []
+    assert list(find_scale_problems(plain, {"231": Decimal(multiplier)})) == []
 
 
 @pytest.mark.parametrize(
@@ -126,7 +128,7 @@ def test_a_minor_unit_is_rejected_with_advice_on_the_price(code: str, currency: 
     for sender, raw in sent.items():
         first = problems(sender, raw)[0]
         assert f"send {currency}, with the price divided by 100" in first.text, sender
-        assert "単価を100で割って" in mistake(first)
+        assert "単価を100で割って" in translate_problem(first)
 
 
 @pytest.mark.parametrize("mark", ["167=TNOTE", "460=6", "461=DBFTFR", "223=2.5"])
@@ -137,7 +139,7 @@ def test_a_bond_without_a_price_type_is_rejected(mark: str, of_block: str, of_fu
     [problem] = problems("fix", allocation(f"{mark}|6=98.5|{of_block}", of_fund))
     assert problem.field == "423"
     assert "423=1" in problem.text
-    assert "423=1" in mistake(problem)
+    assert "423=1" in translate_problem(problem)
 
 
 @pytest.mark.parametrize(
@@ -195,7 +197,7 @@ def test_a_price_of_unknown_unit_is_rejected_unless_an_amount_confirms_it(of_blo
     [problem] = problems("fix", allocation(of_block, of_fund))
     assert problem.field == "423"
     assert "423=2" in problem.text
-    assert "423=2" in mistake(problem)
+    assert "423=2" in translate_problem(problem)
 
 
 @pytest.mark.parametrize(
@@ -248,7 +250,7 @@ def test_an_accounts_price_in_another_unit_than_the_blocks_is_rejected(price: st
     [problem] = problems("fix", allocation("6=500", f"153={price}|154={net}", quantity="1000"))
     assert problem.field == "78[1]/153"
     assert "same unit" in problem.text
-    assert "同じ単位" in mistake(problem)
+    assert "同じ単位" in translate_problem(problem)
 
 
 def test_a_net_amount_in_another_unit_than_the_gross_amount_names_the_unit():
@@ -257,7 +259,7 @@ def test_a_net_amount_in_another_unit_than_the_gross_amount_names_the_unit():
 
 
 def reporting_broker() -> Client:
-    return client_of(client("broker", reads={"8": "8"}), network(), "YKJOJPJT")
+    return build_client(client("broker", reads={"8": "8"}), network(), "YKJOJPJT")
 
 
 def execution_report(figures: str) -> bytes:

@@ -7,16 +7,16 @@ from pathlib import Path
 
 import pytest
 from fix_peers import Inbox, fix_text, until, value
-from founding import BROKER, client, network
+from network_setup import BROKER, client, network
 
-from adapters.link import Oversized
+from adapters.link import OversizedInput
 from adapters.mapping.file import MappingError
 from node.api.service import http_settings
 from node.clients.client import Client
-from node.clients.code_lookup import Directory
-from node.clients.links import links_of
-from node.clients.parsing import Parser
-from node.clients.refusals import DirectReply
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.direct_replies import DirectReply
+from node.clients.links import build_links
+from node.clients.parsing import MessageParser
 from node.setup.settings import SettingsError, load_settings
 
 NODE = """
@@ -223,7 +223,7 @@ def test_folders_that_contradict_each_other_are_told(tmp_path: Path, second: str
     """Nobody could say whose a file is, or what is new."""
     settings = load_settings(written(tmp_path, broker=GOOD, other=second))
     with pytest.raises(SettingsError, match=text):
-        links_of(settings, Inbox())
+        build_links(settings, Inbox())
 
 
 API = NODE + "[api]\nport = 8443\n"
@@ -239,7 +239,7 @@ token_sha256 = ["{"0" * 64}"]
 
 def test_a_client_of_the_api_needs_no_mappings(tmp_path: Path):
     settings = load_settings(written(tmp_path, API, broker=HTTP.format(name="broker")))
-    assert "http" not in links_of(settings, Inbox())
+    assert "http" not in build_links(settings, Inbox())
     http = http_settings(settings)
     assert http is not None
     assert (http.listening.host, http.listening.port) == ("127.0.0.1", 8443)
@@ -285,7 +285,7 @@ def test_a_client_has_one_version_of_fix():
     [read] = made.decode(fix_text((35, "8"), (17, "E1"), begin="FIX.4.2"))
     assert [problem for problem in read.problems if problem.field == "8"] == []
     filled = fix_text((35, "8"), (150, "2"), (14, "1"), (151, "0"), begin="FIX.4.2")
-    [item] = Parser(Directory(network())).items(made, "0" * 64, filled)
+    [item] = MessageParser(MasterDataIndex(network())).items(made, "0" * 64, filled)
     assert isinstance(item, DirectReply)
     [answer] = made.answer(item.name, item.answer, item.echo)
     assert answer.startswith(b"8=FIX.4.2\x01")
@@ -303,16 +303,16 @@ async def test_the_largest_file_is_for_the_clients_file_to_say(tmp_path: Path):
     settings = load_settings(
         written(tmp_path, broker=GOOD.replace("/elsewhere", str(tmp_path)) + "bytes_max = 10")
     )
-    [folders], refused, inbox = [one.link for one in settings.clients], list[Oversized](), Inbox()
+    [folders], refused, inbox = [one.link for one in settings.clients], list[OversizedInput](), Inbox()
 
-    async def refuse(oversized: Oversized) -> None:
+    async def refuse(oversized: OversizedInput) -> None:
         refused.append(oversized)
 
-    inbox.refused_unread = refuse
+    inbox.reject_oversized = refuse
     folders.in_folder.mkdir(parents=True)
     for name, size in (("10.fix", 10), ("11.fix", 11)):
         (folders.in_folder / name).write_bytes(b"x" * size)
-    task = asyncio.create_task(links_of(settings, inbox)["folder"].run(inbox.receive))
+    task = asyncio.create_task(build_links(settings, inbox)["folder"].run(inbox.receive))
     await until(lambda: bool(refused) and bool(inbox.arrivals))
     task.cancel()
     await asyncio.gather(task, return_exceptions=True)

@@ -4,13 +4,13 @@ from datetime import date
 from typing import Any
 
 import pytest
-from adopted import calendars, markets
-from founding import BROKER, INVESTOR, PLAN, SERVED, founded
+from adopted_markets import calendars, markets
+from network_setup import BROKER, INVESTOR, PLAN, SERVED, founded
 
-from node.clients.code_lookup import Directory
-from node.clients.defaults import DoubleCheck
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.defaults import ConsistencyChecker
 from node.network.network_file import Network
-from node.sheets.known import KnownNames
+from node.sheets.master_data import MasterDataLookup
 
 ISINS = {"Tokyo": "JP3633400001", "Euro area": "DE0007236101", "London": "GB0002634946"}
 
@@ -27,7 +27,7 @@ _KNOWN = {"calendars": calendars(), "markets": markets()}
 def completed(network: Network, instrument: dict[str, str], **terms: Any) -> date | None:
     document = {"broker": {"lei": BROKER}, "investor": {"lei": INVESTOR}}
     document["terms"] = {"instrument": instrument, "trade_date": date(2026, 4, 29), **terms}
-    assert not DoubleCheck(Directory(network))(document)
+    assert not ConsistencyChecker(MasterDataIndex(network))(document)
     found: Any = document["terms"]
     return found.get("settlement_date")
 
@@ -42,7 +42,7 @@ def test_each_market_has_its_own_days(said: dict[str, str]):
 
 
 def test_a_list_needs_no_column_for_it():
-    assert KnownNames(with_markets(), BROKER).finds_settlement
+    assert MasterDataLookup(with_markets(), BROKER).finds_settlement
 
 
 def test_days_that_two_sides_have_agreed_on_stay():

@@ -2,7 +2,7 @@
 
 import pytest
 
-from node.clients.several_orders import ORDERS, add_orders
+from node.clients.several_orders import ORDERS, add_order_links
 
 COMMON = {"kind": "common", "value": "C9"}
 
@@ -11,7 +11,7 @@ def named(*orders: str) -> list[str]:
     """What a message that lists these orders is named by, without what else it names."""
     first = [{"kind": "client_order", "value": orders[0]}] if orders[0] != "MANUAL" else []
     document = {"links": [COMMON, *first], ORDERS: list(orders)}
-    add_orders(document)
+    add_order_links(document)
     assert ORDERS not in document
     assert COMMON in document["links"]
     return [link["value"] for link in document["links"] if link != COMMON]

@@ -8,10 +8,10 @@ import pytest
 
 from canonical.message import Message
 from node.clients.client import Client
-from node.clients.code_lookup import Directory
-from node.clients.parsing import Parser, Ready
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.parsing import MessageParser, ParsedSubmission
 from node.network.network_file import Network
-from node.setup.settings import load_readable
+from node.setup.settings import load_valid_settings
 from node.setup.trial import make_trial
 
 CLIENTS = Path(__file__).parents[2] / "conf" / "clients"
@@ -25,7 +25,7 @@ def trial(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Network, dict
     network = make_trial(folder, "sp1", 20_001, None)
     for name in NAMES:
         shutil.copy(CLIENTS / f"{name}.toml", folder / "clients")
-    settings, _ = load_readable(folder / "node.toml")
+    settings, _ = load_valid_settings(folder / "node.toml")
     return (
         folder,
         network,
@@ -35,8 +35,8 @@ def trial(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Network, dict
 
 def said(network: Network, client: Client, raw: bytes) -> Sequence[Message]:
     """What the node understands of a client's file."""
-    [item] = Parser(Directory(network)).items(client, "0" * 64, raw)
-    assert isinstance(item, Ready), item
+    [item] = MessageParser(MasterDataIndex(network)).items(client, "0" * 64, raw)
+    assert isinstance(item, ParsedSubmission), item
     return item.submission.messages
 
 
@@ -52,7 +52,7 @@ def test_its_own_system_can_send_it_again(
     sent = [one.model_copy(update={"replaces": replaces}) for one in sent]
     writing = clients[name].for_staff
     assert writing is not None
-    [message] = writing.messages_copied(sent)
+    [message] = writing.select_for_copy(sent)
     [raw] = writing.copy(message)
     again = said(network, clients[name], raw)
     assert [(one.kind, one.reference, one.replaces) for one in again] == [

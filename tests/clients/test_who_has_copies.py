@@ -6,9 +6,9 @@ tests/whole/test_reading_rights.py holds the same for the API.
 import re
 from pathlib import Path
 
-from founding import BROKER, INVESTOR, RIVAL, client
 from memory_ledger import MemoryLedger
 from messages import block, file, fix, report
+from network_setup import BROKER, INVESTOR, RIVAL, client
 from scene import in_folder, running
 
 from adapters.catalog import FORMATS

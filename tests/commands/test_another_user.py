@@ -9,7 +9,7 @@ from running_node import free_ports, yakujo
 
 from node.commands.downgrade import downgrade
 from node.commands.keys_own import add, renew
-from node.keys.file_form import KeyFileExposedError
+from node.keys.file_format import KeyFileExposedError
 
 
 @pytest.fixture(scope="module")

@@ -15,12 +15,12 @@ import structlog
 from running_node import YAKUJO, Daemon, as_data, free_ports, until, yakujo
 
 from node.base.exit_codes import NOT_DONE, STOPPED, TRY_AGAIN
-from node.base.logs import LogForm, configure_logging
+from node.base.logs import LogFormat, configure_logging
 from node.daemon import process as daemon
 from node.daemon.process import serve
 from node.ledger.ledger import LedgerGapError, LedgerUnavailableError
+from node.setup.package_data import shared_folder
 from node.setup.settings import NodeSettings, SettingsError, load_settings
-from node.setup.shipped import shared_folder
 from node.store.store import StoreError
 
 
@@ -455,7 +455,7 @@ def test_the_end_of_a_node_is_one_clear_line(
         raise error
 
     monkeypatch.setattr(daemon, "run_node", fails)
-    configure_logging(LogForm.JSON)
+    configure_logging(LogFormat.JSON)
     assert serve(load_settings(folder / "node.toml")) == code
     lines = [json.loads(line) for line in capsys.readouterr().err.splitlines()]
     assert any(told in line["reason"] and line["part"] for line in lines)
@@ -463,9 +463,9 @@ def test_the_end_of_a_node_is_one_clear_line(
 
 def test_logs_are_one_line_per_event(capsys: pytest.CaptureFixture[str]):
     """Nobody outside can write lines of his own into the log, or fill it."""
-    configure_logging(LogForm.JSON)
+    configure_logging(LogFormat.JSON)
     daemon.log.info("seen", reason="a\nb\x1b[31m" + "c" * 1000)
-    configure_logging(LogForm.CONSOLE)
+    configure_logging(LogFormat.CONSOLE)
     daemon.log.info("seen", reason="a\nb\x1b[31m")
     as_json, in_words = capsys.readouterr().err.splitlines()
     assert len(json.loads(as_json)["reason"]) == 500
@@ -476,7 +476,7 @@ def test_a_log_without_room_stops_nothing(tmp_path: Path, monkeypatch: pytest.Mo
     """Lines that were lost are counted, and none is kept for later."""
     with Path("/dev/full").open("w", encoding="utf-8") as stream:
         monkeypatch.setattr("sys.stderr", stream)
-        configure_logging(LogForm.JSON)
+        configure_logging(LogFormat.JSON)
         daemon.log.info("lost")
         daemon.log.info("lost")
         with (tmp_path / "log").open("wb") as mended:

@@ -13,9 +13,9 @@ import pytest
 from released_surface import gone
 
 from canonical.trade import FundFigures
-from node.api.asked import CLOCK_TIME
-from node.api.schemas import PATTERNS, schemas_of
-from scripts.surface import surface
+from node.api.parameters import CLOCK_TIME
+from node.api.schemas import PATTERNS, build_schemas
+from scripts.surface import describe_surface
 
 ROOT = Path(__file__).parent.parent.parent
 RECORDED = sorted((ROOT / "tests" / "released").glob("*/surface/*.json"))
@@ -27,7 +27,7 @@ def release(path: Path) -> str:
 
 @cache
 def today() -> dict[str, dict[str, Any]]:
-    return surface(ROOT)
+    return describe_surface(ROOT)
 
 
 # The API's document described these wrongly. What the node takes is as it was.
@@ -68,7 +68,7 @@ def without_checks(surface: Any) -> Any:
 def decimal_patterns() -> frozenset[str]:
     fields = (
         one
-        for schema in schemas_of([FundFigures], []).values()
+        for schema in build_schemas([FundFigures], []).values()
         for one in schema.get("properties", {}).values()
     )
     return frozenset(one["pattern"] for one in fields if one.get("format") == "decimal")

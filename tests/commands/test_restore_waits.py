@@ -7,7 +7,7 @@ import pytest
 from running_node import free_ports, yakujo
 
 from node.commands import restore
-from node.replica.replica import Head, Watcher
+from node.replica.replica import LedgerHead, Watcher
 from node.setup.settings import NodeSettings
 
 
@@ -19,10 +19,10 @@ def test_a_ledger_that_sends_nothing_is_told(
     folder = tmp_path / "node"
     assert yakujo("init", folder, "--port", str(free_ports(3))).returncode == 0
 
-    async def caught_up(_: NodeSettings, watch: Watcher) -> Head:
+    async def caught_up(_: NodeSettings, watch: Watcher) -> LedgerHead:
         await asyncio.sleep(seconds)
         watch(1, 1)
-        return Head(1, 1, "0" * 64)
+        return LedgerHead(1, 1, "0" * 64)
 
     monkeypatch.setattr(restore, "caught_up", caught_up)
     monkeypatch.setattr(restore, "SILENT_SECONDS", 0.05)

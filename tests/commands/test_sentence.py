@@ -5,7 +5,7 @@ from rich.cells import cell_len
 from rich.console import Console
 from rich.table import Table
 
-from node.commands.sentence import Sentence
+from node.commands.line_wrapping import WrappedText
 
 JAPANESE = (
     "XA-I00148(AJP022)の取引所手数料を0円、受渡金額を7,524,971円に訂正してください。相手方が正しければXA-I00108(AJP013)の"
@@ -19,7 +19,7 @@ def lines_of(text: str, width: int) -> list[str]:
     console, table = Console(width=width + 3, highlight=False), Table.grid(padding=(0, 2))
     table.add_column()
     table.add_column(overflow="fold")
-    table.add_row("1", Sentence(text))
+    table.add_row("1", WrappedText(text))
     with console.capture() as said:
         console.print(table)
     return [line[3:].rstrip() for line in said.get().splitlines()]

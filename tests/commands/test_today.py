@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from node.commands.today import references_of, terminal_language
-from node.overview.today import OpenCause, OpenRow
+from node.commands.today import format_references, terminal_language
+from node.overview.models import OpenCause, OpenRow
 
 
 @pytest.mark.parametrize(
@@ -35,6 +35,6 @@ def test_of_two_trades_that_are_not_one_yet_the_readers_is_named():
     """Both count as open, and each pair has one row."""
     rows = tuple(OpenRow.model_construct(trade=str(n), reference=f"A{n}") for n in range(5))
     pairs = OpenCause.model_construct(count=10, rows=rows, more=0)
-    assert references_of(pairs, "en") == "A0, A1, A2 and 2 more"
+    assert format_references(pairs, "en") == "A0, A1, A2 and 2 more"
     many = OpenCause.model_construct(count=40, rows=rows, more=35)
-    assert references_of(many, "ja") == "A0, A1, A2 ほか37件"
+    assert format_references(many, "ja") == "A0, A1, A2 ほか37件"

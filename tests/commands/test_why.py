@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from node.commands.options import HERE
-from node.commands.why import rows_command
+from node.commands.why import format_rows_command
 
 
 @pytest.mark.parametrize(
@@ -17,4 +17,4 @@ from node.commands.why import rows_command
     ],
 )
 def test_the_command_for_rows_is_one_for_a_shell(reference: str, folder: Path, command: str):
-    assert rows_command(reference, folder) == command
+    assert format_rows_command(reference, folder) == command

@@ -4,18 +4,18 @@ import shutil
 from pathlib import Path
 
 import pytest
+from access_grants import grants
 from audits import own
-from forging import act, delegate, say
-from founding import INVESTOR, keys_of, network
-from granting import grants
+from forged_blocks import act, delegate, say
 from memory_ledger import MemoryLedger
+from network_setup import INVESTOR, keys_of, network
 from scene import Scene, in_folder, running
 from versions import FIRST, ONLY_FIRST, activate, contracts, names, read, restarted, traded, vote
 
 from node.audit.audit import audit
 from node.network.act import StopContract
 from node.recovery.restore import restore_store
-from node.replica.assembly import handlers_for
+from node.replica.assembly import build_handlers
 from node.store.store import STORE_FILE
 
 
@@ -79,7 +79,7 @@ async def test_a_later_reader_that_lacks_a_contract_waits_for_it(tmp_path: Path)
         await say(scene, scene.sp2, *grants(scene.sp1))
         await traded(scene, 5)  # whose secret follows on those that were granted
         assert [one[0] for one in read(scene.sp3)["decided"]] == [one[0] for one in contracts(scene.sp1)[:2]]
-        await restarted(scene.sp3, make_handlers=handlers_for)
+        await restarted(scene.sp3, make_handlers=build_handlers)
         await scene.settled()
         assert read(scene.sp3)["decided"] == read(scene.sp1)["decided"]
         assert read(scene.sp3)["state"] == read(scene.sp1)["state"]

@@ -7,7 +7,7 @@ import pytest
 
 from canonical.contracts import CONTRACTS
 from node.contracts import determinism
-from node.contracts.determinism import JUDGED, contract_findings, digest_of_sources
+from node.contracts.determinism import JUDGED, digest_of_sources, lint_versions
 from node.contracts.identity import PACKAGE
 from node.daemon import startup
 from node.setup.settings import SettingsError
@@ -19,7 +19,7 @@ def copy(tmp_path: Path) -> Path:
 
 
 def test_the_contracts_of_this_release_follow_the_rules():
-    assert list(contract_findings(*CONTRACTS)) == []
+    assert list(lint_versions(*CONTRACTS)) == []
     assert digest_of_sources() == JUDGED, "write this digest into node/contracts/determinism.py"
 
 
@@ -27,8 +27,8 @@ def test_a_node_judges_what_was_changed_after_the_release(monkeypatch: pytest.Mo
     """Somebody has edited the installed files: the node looks for itself, and says what it finds."""
     with (copy / "contracts/matching/v1/shares.py").open("a") as source:
         source.write("HALF = 1 / 2\n")
-    monkeypatch.setattr(startup, "is_judged", lambda: determinism.is_judged(copy))
-    monkeypatch.setattr(startup, "contract_findings", lambda *names: contract_findings(*names, package=copy))
+    monkeypatch.setattr(startup, "are_sources_checked", lambda: determinism.are_sources_checked(copy))
+    monkeypatch.setattr(startup, "lint_versions", lambda *names: lint_versions(*names, package=copy))
     with pytest.raises(SettingsError, match=r"shares.py:\d+: divides with /.*Install yakujo again"):
         startup.check_contracts()
 
@@ -46,6 +46,6 @@ def test_what_breaks_them_is_found_where_it_stands(copy: Path, file: str, source
     path = copy / file
     lines = len(path.read_text().splitlines())
     path.write_text(f"{path.read_text()}{source}\n")
-    [finding] = contract_findings("matching/2", package=copy)
+    [finding] = lint_versions("matching/2", package=copy)
     assert (finding.file, finding.line) == (f"canonical/{file}", lines + 1)
     assert what in str(finding)

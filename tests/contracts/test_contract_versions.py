@@ -4,10 +4,10 @@ from datetime import date
 from pathlib import Path
 
 import pytest
-from forging import act, public_state, say, stated
-from founding import BROKER, INVESTOR, identity_of
+from forged_blocks import act, public_state, say, stated
 from memory_ledger import MemoryLedger
 from messages import report
+from network_setup import BROKER, INVESTOR, identity_of
 from releases import finality, kinds
 from scene import Scene, in_folder, running, until
 from versions import (
@@ -28,8 +28,8 @@ from versions import (
 
 from canonical.contracts import DRAFTS
 from node.contracts.versions import installed_contracts
-from node.network.act import Installed, Shred, StopContract
-from node.replica.assembly import handlers_for
+from node.network.act import DestroyDay, InstalledContracts, StopContract
+from node.replica.assembly import build_handlers
 
 
 @pytest.fixture
@@ -75,7 +75,7 @@ async def test_nobody_activates_what_others_lack(scene: Scene):
         await vote(scene, activate(), "sp1")
         [fault] = faults(scene.sp1)
         assert fault.endswith("and 1 have announced it: not yet sp2, sp3")
-        await restarted(scene.sp3, make_handlers=handlers_for)
+        await restarted(scene.sp3, make_handlers=build_handlers)
         await until(lambda: len(said_by(scene.sp1, "sp3")) > 1)
         await scene.settled()
         await vote(scene, activate(), "sp1", "sp3")
@@ -103,7 +103,7 @@ async def test_a_node_that_lacks_the_contract_halts_and_takes_up_by_itself(scene
         await restarted(scene.sp2)
         await scene.settled()
         assert len(waiting(scene.sp2)) == 4
-        await restarted(scene.sp2, make_handlers=handlers_for)
+        await restarted(scene.sp2, make_handlers=build_handlers)
         await scene.settled()
         assert waiting(scene.sp2) == []
         assert scene.sp2.alarms() == {}
@@ -136,10 +136,12 @@ async def test_a_day_is_destroyed_only_after_what_waits_of_it(scene: Scene):
         await vote(scene, activate(), "sp1", "sp3")
         await traded(scene, 2)
         for lei in (BROKER, INVESTOR):
-            await say(scene, scene.sp3, stated(Shred(institution=lei, number=1, day=old), identity_of(lei)))
+            await say(
+                scene, scene.sp3, stated(DestroyDay(institution=lei, number=1, day=old), identity_of(lei))
+            )
         assert scene.sp2.keys is not None
         assert len(waiting(scene.sp2)) == 4  # what was said, and what is to be forgotten
-        await restarted(scene.sp2, make_handlers=handlers_for)
+        await restarted(scene.sp2, make_handlers=build_handlers)
         await scene.settled()
         assert waiting(scene.sp2) == []
         assert scene.sp2.rows("SELECT * FROM said") == scene.sp1.rows("SELECT * FROM said") == []
@@ -181,7 +183,7 @@ async def test_each_node_says_once_what_it_has(scene: Scene):
             await scene.settled()
         await restarted(scene.sp1, make_handlers=ONLY_FIRST)
         votable = tuple(one.id for one in installed_contracts().values() if one.name not in DRAFTS)
-        due = [act(Installed(contracts=ids)) for ids in (votable, (FIRST.id,))]
+        due = [act(InstalledContracts(contracts=ids)) for ids in (votable, (FIRST.id,))]
         await until(lambda: len(said_by(scene.sp3, "sp1")) >= len(due))
         await scene.settled()
         assert said_by(scene.sp3, "sp1") == due

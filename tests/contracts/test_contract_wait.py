@@ -3,20 +3,20 @@
 from pathlib import Path
 
 import pytest
-from beside import seen
-from forging import act
+from forged_blocks import act
 from memory_ledger import MemoryLedger
 from scene import Node, Scene, in_folder, running
+from store_reader import seen
 from versions import FIRST, ONLY_FIRST, SECOND, activate, restarted, traded, vote
 
 from node.commands.market_clock import MarketClock
-from node.commands.options import screen
-from node.commands.trace_answer import print_answer, print_course
-from node.contracts.waiting import ContractWait, NodeState, contract_wait, state_of
-from node.inspection.status import status_of
-from node.inspection.trade_trace import NotFoundError, trace
+from node.commands.options import make_console
+from node.commands.trace_summary import print_timeline, print_trace_summary
+from node.contracts.matching_status import ContractWait, NodeState, derive_node_state, find_matching_wait
+from node.inspection.status import read_node_status
+from node.inspection.trade_trace import TraceNotFoundError, trace
 from node.network.act import StopContract
-from node.replica.assembly import handlers_for
+from node.replica.assembly import build_handlers
 
 
 @pytest.fixture
@@ -26,7 +26,7 @@ def scene(tmp_path: Path) -> Scene:
 
 def waits(node: Node) -> ContractWait | None:
     with seen(node) as view:
-        return contract_wait(view.connection, view.register.contracts, node.head().size)
+        return find_matching_wait(view.connection, view.register.contracts, node.head().size)
 
 
 async def test_a_node_that_lacks_a_contract_says_which(scene: Scene, capsys: pytest.CaptureFixture[str]):
@@ -40,24 +40,24 @@ async def test_a_node_that_lacks_a_contract_says_which(scene: Scene, capsys: pyt
         found = waits(scene.sp2)
         assert found is not None
         assert (found.contract, found.submissions) == (SECOND.id, 2)
-        assert (state_of(found, running=True), state_of(None, running=True)) == (
+        assert (derive_node_state(found, running=True), derive_node_state(None, running=True)) == (
             NodeState.LACKS_CONTRACT,
             NodeState.RUNNING,
         )
         assert waits(scene.sp1) is None
         with seen(scene.sp2) as view:
-            assert status_of(view).waits == found
-            assert status_of(view).state is NodeState.NOT_RUNNING  # no process holds this folder
+            assert read_node_status(view).waits == found
+            assert read_node_status(view).state is NodeState.NOT_RUNNING  # no process holds this folder
             capsys.readouterr()
-            print_answer(screen(), trace(view, "A-1"), {})
+            print_trace_summary(make_console(), trace(view, "A-1"), {})
             told = capsys.readouterr().out
             assert f"needed: the release that has {SECOND.id}" in told
             assert "2 submissions wait to be decided" in told
-            print_course(screen(), trace(view, "A-2"), MarketClock("Asia/Tokyo"))
+            print_timeline(make_console(), trace(view, "A-2"), MarketClock("Asia/Tokyo"))
             assert "on its way to the ledger, or not decided yet" in capsys.readouterr().out
-            with pytest.raises(NotFoundError, match="this node lacks matching version matching/2"):
+            with pytest.raises(TraceNotFoundError, match="this node lacks matching version matching/2"):
                 trace(view, "report 2")
-        await restarted(scene.sp2, make_handlers=handlers_for)
+        await restarted(scene.sp2, make_handlers=build_handlers)
         await scene.settled()
         assert waits(scene.sp2) is None
 
@@ -71,6 +71,6 @@ async def test_contracts_that_are_stopped_are_a_state_too(scene: Scene):
             found = waits(node)
             assert found is not None
             assert (found.contract, found.submissions) == (None, 2)
-            assert state_of(found, running=True) is NodeState.CONTRACTS_STOPPED
+            assert derive_node_state(found, running=True) is NodeState.CONTRACTS_STOPPED
         await vote(scene, activate(FIRST), "sp1", "sp2")
         assert waits(scene.sp1) is None

@@ -8,19 +8,19 @@ from pathlib import Path
 
 import pytest
 from audits import own
-from beside import seen
-from forging import act, say
-from founding import BROKER, INVESTOR, RIVAL
+from forged_blocks import act, say
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, RIVAL
 from scene import PACE, Node, Scene, in_folder, outcomes, running, until
+from store_reader import seen
 
 from node.audit.audit import audit
-from node.inspection.status import status_of
+from node.inspection.status import read_node_status
 from node.ledger.entry import EntryKind
 from node.network.act import SetDeadlines
 from node.network.network_file import NetworkDeadlines
-from node.register.ledger_time import machine_clock, microseconds_of
+from node.register.ledger_time import machine_clock, to_microseconds
 from node.store.store import STORE_FILE
 
 THREE = datetime(2026, 11, 20, 15, 0, tzinfo=UTC) - timedelta(hours=9)
@@ -38,7 +38,7 @@ def scene(tmp_path: Path) -> Scene:
 
 def it_is(scene: Scene, now: datetime, *sps: str) -> None:
     """Set clocks, all of them if none is named: they go on from there."""
-    off = microseconds_of(now) - machine_clock()
+    off = to_microseconds(now) - machine_clock()
     for sp in sps or scene.nodes:
         scene.nodes[sp].clock = lambda: machine_clock() + off
 
@@ -105,7 +105,7 @@ async def test_one_fast_clock_passes_no_deadline(scene: Scene):
         it_is(scene, THREE + HOUR, "sp1")
         await until(lambda: times_asked(scene.sp3) > 0)
         await scene.settled()
-        assert scene.sp3.rows("SELECT MAX(time) FROM archive")[0][0] < microseconds_of(THREE + HOUR)
+        assert scene.sp3.rows("SELECT MAX(time) FROM archive")[0][0] < to_microseconds(THREE + HOUR)
         assert times_asked(scene.sp3) <= 2  # not at every look
         assert reminders(scene.sp1) == []
         assert statuses(scene.sp2, "investor") == []
@@ -228,7 +228,7 @@ async def test_in_a_network_of_two_a_deadline_waits_for_who_is_away(tmp_path: Pa
         await scene.settled()
         assert statuses(scene.sp1, "broker") == ["received"]
         with seen(scene.sp1) as view:
-            standing = status_of(view).time
+            standing = read_node_status(view).time
         assert standing is not None
         assert (standing.held_back_by, standing.needed) == (("sp2",), 1)
         assert standing.at < THREE + HOUR
@@ -237,4 +237,4 @@ async def test_in_a_network_of_two_a_deadline_waits_for_who_is_away(tmp_path: Pa
         await scene.settled()
         assert statuses(scene.sp1, "broker") == ["received", "unmatched"]
         with seen(scene.sp1) as view:
-            assert not [one for one in status_of(view).findings if "has not advanced" in one]
+            assert not [one for one in read_node_status(view).findings if "has not advanced" in one]

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from forging import (
+from forged_blocks import (
     NOTHING,
     act,
     applied,
@@ -17,16 +17,16 @@ from forging import (
     public_state,
     say,
 )
-from founding import BROKER, INVESTOR, RIVAL, keys_of, network
 from memory_ledger import MemoryLedger
 from messages import report
+from network_setup import BROKER, INVESTOR, RIVAL, keys_of, network
 from scene import DAY, FROM_ACTS, Node, Scene, first_answers, in_folder, running
 
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Party
 from canonical.message import TrustBankAffirmation
 from canonical.submission import Submission
-from node.contracts.attestation import attestation
+from node.contracts.attestation import build_attestation
 from node.contracts.identity import contract_id
 from node.ledger.block import INTEGER_MAX
 from node.ledger.checkpoint import Checkpoint, network_origin, sign_checkpoint
@@ -41,7 +41,7 @@ from node.ledger.entry import (
 )
 from node.network.act import RemoveMember
 from node.network.network_file import delegation_id
-from node.sealing.sealing import DaySecret, seal
+from node.sealing.cipher import DaySecret, encrypt_entry
 
 CONTRACT = contract_id("matching/1")
 
@@ -110,7 +110,9 @@ async def test_a_kind_that_the_matching_version_does_not_know_stops_nobody(scene
     raw = canonical_bytes(Submission(sender=INVESTOR, source="0" * 64, messages=(said,)))
     secret = day_secret()
     async with running(scene):
-        await applied(scene, forged("sp2", 1, for_both(secret)), forged("sp2", 2, seal(secret, "sp2", raw)))
+        await applied(
+            scene, forged("sp2", 1, for_both(secret)), forged("sp2", 2, encrypt_entry(secret, "sp2", raw))
+        )
         assert scene.sp1.rows("SELECT fault FROM said") == [("not a submission in canonical form",)]
         await assert_goes_on(scene)
 
@@ -141,8 +143,8 @@ def attested(secret: DaySecret, lei: str, *positions: int) -> Entry:
     """Sealed with a secret, signed for an institution of sp2's: other results than anybody comes to."""
     items = [(position, "0" * 64) for position in positions]
     own = keys_of("sp2").institutions[lei].signing
-    said = attestation(CONTRACT, items, secret, "sp2", {lei: own})
-    return seal(secret, "sp2", said, EntryKind.ATTESTATION)
+    said = build_attestation(CONTRACT, items, secret, "sp2", {lei: own})
+    return encrypt_entry(secret, "sp2", said, EntryKind.ATTESTATION)
 
 
 async def test_nobody_disputes_what_does_not_concern_him(scene: Scene):
@@ -188,8 +190,8 @@ async def test_nobody_attests_for_an_institution_that_he_does_not_act_for(scene:
         await scene.settled()
         ((position, digest),) = scene.sp1.rows("SELECT position, digest FROM decided")
         stolen = {INVESTOR: keys_of("sp2").institutions[INVESTOR].signing, BROKER: keys_of("sp2").signing}
-        said = attestation(CONTRACT, [(position, digest)], secret, "sp2", stolen)
-        await applied(scene, forged("sp2", 2, seal(secret, "sp2", said, EntryKind.ATTESTATION)))
+        said = build_attestation(CONTRACT, [(position, digest)], secret, "sp2", stolen)
+        await applied(scene, forged("sp2", 2, encrypt_entry(secret, "sp2", said, EntryKind.ATTESTATION)))
         assert scene.sp1.rows("SELECT sp FROM attested WHERE position = ?", position) == [("sp1",)]
         assert scene.sp1.rows("SELECT finality FROM decided") == [("open",)]
         assert len(entries(scene.sp1)) == scene.sp1.head().size

@@ -4,16 +4,16 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from adopted import calendars, market
-from beside import seen
-from founding import BROKER, INVESTOR, PLAN
+from adopted_markets import calendars, market
 from memory_ledger import MemoryLedger
 from messages import report
+from network_setup import BROKER, INVESTOR, PLAN
 from scene import PACE, Scene, in_folder, running, until
+from store_reader import seen
 
-from node.overview.silence import Silences
-from node.overview.telling import today
-from node.register.ledger_time import machine_clock, microseconds_of
+from node.overview.counterparty_timing import TimingTracker
+from node.overview.day_summary import summarize_day
+from node.register.ledger_time import machine_clock, to_microseconds
 from node.trade_index.index import TradeIndex
 
 SIX = datetime(2026, 11, 20, 18, tzinfo=UTC)
@@ -36,7 +36,7 @@ def founded_with_london(folder: Path) -> Scene:
 
 def it_is(scene: Scene, now: datetime) -> None:
     """Set all clocks: they go on from there."""
-    off = microseconds_of(now) - machine_clock()
+    off = to_microseconds(now) - machine_clock()
     for node in scene.nodes.values():
         node.clock = lambda: machine_clock() + off
 
@@ -57,11 +57,11 @@ async def test_a_trade_in_london_is_told_by_the_clock_of_london(tmp_path: Path):
         await scene.settled()
         assert about not in scene.sp1.alarms()
         with seen(scene.sp1) as view, TradeIndex(scene.sp1.folder) as index:
-            told = today(view, index, BROKER, None, SIX - 5 * MINUTE)
+            told = summarize_day(view, index, BROKER, None, SIX - 5 * MINUTE)
             assert (told.day.day, told.open, told.deadline) == (20, 2, SIX)
         with seen(scene.sp2) as view, TradeIndex(scene.sp2.folder) as index:
             index.catch_up(view, seconds_max=5)
-            last = Silences().of(view, index, INVESTOR, BROKER, told.day).last
+            last = TimingTracker().of(view, index, INVESTOR, BROKER, told.day).last
             assert last is not None, "it is still Friday in London"
             assert last.hour == 2
         it_is(scene, SIX - 5 * MINUTE)

@@ -3,10 +3,10 @@
 from pathlib import Path
 
 import pytest
-from founding import BROKER, INVESTOR, RIVAL, keys_of
-from line import Line
+from ledger_connection import LedgerConnection
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, RIVAL, keys_of
 from releases import finality, kinds, other_contract, worse
 from scene import Scene, in_folder, outcomes, running, until
 
@@ -18,7 +18,7 @@ def scene(tmp_path: Path) -> Scene:
 
 async def test_a_result_waits_for_the_other_sides_node(scene: Scene):
     """Each client hears at once that its message is in order, and nothing more before both have attested."""
-    line = scene.sp1.ledger = Line(scene.ledger)
+    line = scene.sp1.ledger = LedgerConnection(scene.ledger)
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.settled()
@@ -90,7 +90,7 @@ def three(tmp_path: Path) -> Scene:
 
 async def test_another_sp_of_one_side_disputes_as_well(three: Scene):
     """Any unequal word holds a result back, also where two others agree."""
-    line = three.sp1.ledger = Line(three.ledger)
+    line = three.sp1.ledger = LedgerConnection(three.ledger)
     async with running(three):
         await three.sp1.arrives("broker", report("B-1"))
         await three.settled()
@@ -108,7 +108,7 @@ async def test_another_sp_of_one_side_disputes_as_well(three: Scene):
 
 async def test_a_word_that_comes_after_a_result_was_final_is_told_to_the_operators(three: Scene):
     """What was released cannot be taken back; all operators hear that somebody has seen it differently."""
-    line = three.sp3.ledger = Line(three.ledger)
+    line = three.sp3.ledger = LedgerConnection(three.ledger)
     async with running(three):
         await three.sp1.arrives("broker", report("B-1"))
         await three.settled()

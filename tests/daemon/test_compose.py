@@ -5,26 +5,26 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from acts import enact, revoke
-from founding import BROKER, INVESTOR, client, identity_of, keys_of, lei, network
+from governance_acts import enact, revoke
+from network_setup import BROKER, INVESTOR, client, identity_of, keys_of, lei, network
 
 from adapters.secret_files import SecretMissingError
 from node.clients.client import Client
 from node.daemon import compose
 from node.daemon.compose import run_node
-from node.daemon.own_membership import membership_faults
+from node.daemon.own_membership import find_membership_problems
 from node.daemon.startup import check_member
-from node.inspection.heartbeat import PULSE_FILE, read_pulse
+from node.inspection.heartbeat import HEARTBEAT_FILE, read_heartbeat
 from node.keys.files import create_keys, load_keys
-from node.keys.node_keys import NodeKeys, signing_text
+from node.keys.node_keys import NodeKeys, format_signing_key
 from node.network.act import RemoveMember, ReplaceMemberKey
-from node.network.loading import NetworkError
+from node.network.loader import NetworkError
 from node.network.network_file import Network
-from node.publishing.flights import BlockKey
-from node.register.register import Register
-from node.setup.cards import card_of
-from node.setup.data_folder import alone
-from node.setup.founding import found_alone
+from node.publishing.block_builder import BlockKey
+from node.register.state import NetworkState
+from node.setup.cards import build_card
+from node.setup.data_folder import lock_data_folder
+from node.setup.genesis import create_signed_network
 from node.setup.node_folder import write_toml
 from node.setup.settings import ExternalLedger, NodeSettings, SettingsError
 
@@ -35,7 +35,9 @@ class NoLedgerError(Exception):
 
 def alone_on(plan: dict[str, Any], keys: NodeKeys) -> Network:
     """A network of one, signed by it and by the broker."""
-    return found_alone(plan, [card_of("sp1", keys, None)], [identity_of(BROKER)], {"sp1": keys.signing})
+    return create_signed_network(
+        plan, [build_card("sp1", keys, None)], [identity_of(BROKER)], {"sp1": keys.signing}
+    )
 
 
 @pytest.fixture
@@ -51,7 +53,7 @@ def settings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> NodeSettings:
     def no_ledger(*_: Any, **__: Any) -> None:
         raise NoLedgerError
 
-    monkeypatch.setattr(compose, "attached", no_ledger)
+    monkeypatch.setattr(compose, "attach_ledger", no_ledger)
     nowhere = ExternalLedger(kind="external", servers=("-",), user="-", password_file=tmp_path / "password")
     return NodeSettings(
         sp="sp1",
@@ -74,18 +76,18 @@ async def test_a_node_starts_again_on_its_own_folder(settings: NodeSettings):
 async def test_a_node_that_starts_is_not_taken_for_one_that_hangs(settings: NodeSettings):
     """After a weekend the last heartbeat is days old, and nobody has to look at any log."""
     settings.data_folder.mkdir(mode=0o700)
-    (settings.data_folder / PULSE_FILE).write_text('{"pid": 1, "started": 0.0, "written": 1.0}')
-    assert read_pulse(settings.data_folder) is not None
+    (settings.data_folder / HEARTBEAT_FILE).write_text('{"pid": 1, "started": 0.0, "written": 1.0}')
+    assert read_heartbeat(settings.data_folder) is not None
     with pytest.raises(NoLedgerError):
         await run_node(settings)
-    assert read_pulse(settings.data_folder) is None
+    assert read_heartbeat(settings.data_folder) is None
 
 
 async def test_two_nodes_on_one_folder_are_refused(settings: NodeSettings):
     """They would destroy each other's store; the lock is free when the first has ended."""
     settings.data_folder.mkdir()
     running_already = pytest.raises(SettingsError, match="a node is running already")
-    with alone(settings.data_folder), running_already:
+    with lock_data_folder(settings.data_folder), running_already:
         await run_node(settings)
     with pytest.raises(NoLedgerError):
         await run_node(settings)
@@ -131,22 +133,22 @@ def test_what_can_never_be_right_is_refused_at_once():
         Client(strange, network(), None)
 
 
-def faults(register: Register, sp: str, keys: NodeKeys, *names: str) -> dict[str, str]:
+def faults(register: NetworkState, sp: str, keys: NodeKeys, *names: str) -> dict[str, str]:
     key = BlockKey(sp, register, [keys.signing])
-    return dict(membership_faults(node_of(sp, *names), register, keys, key))
+    return dict(find_membership_problems(node_of(sp, *names), register, keys, key))
 
 
 def test_keys_that_were_made_while_the_node_ran_count_after_a_restart(tmp_path: Path):
     settings = node_of("sp1").model_copy(update={"keys_folder": tmp_path})
     (tmp_path / f"{BROKER}.key").touch()
-    register, keys = Register(network()), NodeKeys(keys_of("sp1").signing, {})
-    found = membership_faults(settings, register, keys, BlockKey("sp1", register, [keys.signing]))
+    register, keys = NetworkState(network()), NodeKeys(keys_of("sp1").signing, {})
+    found = find_membership_problems(settings, register, keys, BlockKey("sp1", register, [keys.signing]))
     assert found[f"keys/{BROKER}"].endswith("restart the node")
 
 
 def test_a_node_is_the_member_that_the_ledger_knows():
     """Judged by what has been voted and said since the founding; each fault says what to do."""
-    register = Register(network())
+    register = NetworkState(network())
     assert faults(register, "sp1", keys_of("sp1"), "broker") == {}
     assert faults(register, "sp4", keys_of("sp4"), "broker").keys() == {"member"}
     wrong = faults(register, "sp2", NodeKeys(keys_of("sp4").signing, keys_of("sp2").institutions))
@@ -164,10 +166,10 @@ def test_a_node_is_the_member_that_the_ledger_knows():
 def test_a_node_signs_with_the_key_that_the_members_know():
     """The next one from the entry after the vote on; none while the SP is no member."""
     old, new = keys_of("sp1").signing, keys_of("sp4").signing
-    register = Register(network())
+    register = NetworkState(network())
     key, stranger = BlockKey("sp1", register, [old, new]), BlockKey("sp4", register, [new])
     assert (key.now(), stranger.now()) == (old, None)
-    enact(register, ReplaceMemberKey(sp="sp1", signing_key=signing_text(new.public_key())))
+    enact(register, ReplaceMemberKey(sp="sp1", signing_key=format_signing_key(new.public_key())))
     assert key.now() is new
     assert BlockKey("sp1", register, [old]).now() is None
     enact(register, RemoveMember(sp="sp1"))
@@ -177,4 +179,4 @@ def test_a_node_signs_with_the_key_that_the_members_know():
 def test_keys_on_disk_are_those_of_the_card(tmp_path: Path):
     """What the other founders were told is what the node will sign with."""
     made = create_keys(tmp_path / "keys", [BROKER], None)
-    assert card_of("sp1", made, None) == card_of("sp1", load_keys(tmp_path / "keys", None), None)
+    assert build_card("sp1", made, None) == build_card("sp1", load_keys(tmp_path / "keys", None), None)

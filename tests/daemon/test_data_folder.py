@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from node.setup.data_folder import LOCK_FILE, alone, is_running
+from node.setup.data_folder import LOCK_FILE, is_running, lock_data_folder
 from node.setup.settings import SettingsError
 
 
 def test_two_nodes_never_share_a_folder(tmp_path: Path):
-    with alone(tmp_path):
+    with lock_data_folder(tmp_path):
         assert is_running(tmp_path)
-        with pytest.raises(SettingsError, match="running already"), alone(tmp_path):
+        with pytest.raises(SettingsError, match="running already"), lock_data_folder(tmp_path):
             pass
     assert not is_running(tmp_path)
 
@@ -24,5 +24,5 @@ def test_a_node_starts_while_somebody_asks_whether_it_runs(tmp_path: Path):
     with (tmp_path / LOCK_FILE).open("rb") as asking:
         fcntl.flock(asking, fcntl.LOCK_SH)
         threading.Timer(0.1, fcntl.flock, (asking, fcntl.LOCK_UN)).start()
-        with alone(tmp_path):
+        with lock_data_folder(tmp_path):
             assert is_running(tmp_path)

@@ -9,7 +9,7 @@ from memory_ledger import MemoryLedger
 from messages import report
 from scene import in_folder, running, until
 
-from node.daemon.first_reading import FirstReading
+from node.daemon.startup_replay import StartupReplay
 from node.publishing.publisher import ForeignBlockError
 
 
@@ -43,9 +43,9 @@ async def test_a_ledger_that_is_away_keeps_nobody_out():
             links.append("ends")
 
     ledger.available = False
-    first = FirstReading(0, replica, ledger, away_seconds=0.01)
+    first = StartupReplay(0, replica, ledger, away_seconds=0.01)
     async with asyncio.TaskGroup() as group:
-        reading, serving = group.create_task(first.run()), group.create_task(first.serving(link))
+        reading, serving = group.create_task(first.run()), group.create_task(first.run_while_serving(link))
         await until(lambda: links == ["begins"])
         ledger.available = True
         await ledger.append(b"of another node", "1")

@@ -8,37 +8,37 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from beside import seen
 from custodians import custodian_settings
-from forging import say
-from founding import BROKER, INVESTOR, RIVAL
-from judging import judged_by
+from forged_blocks import say
+from inline_workers import judged_by
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from native_words import broker_cancellation
+from native_messages import broker_cancellation
+from network_setup import BROKER, INVESTOR, RIVAL
 from releases import finality, kinds, told
 from scene import DAY, Node, Scene, in_folder, running, until
+from store_reader import seen
 from test_instructing import found, status
 from test_shredding import shred
 from versions import read, restarted, traded, waiting
 
 from canonical import difference_words
 from canonical.contracts.matching.v1 import diagnosing
-from node.base.requests import ask
+from node.base.requests import send_request
 from node.clients.client import Client
-from node.contracts import answering
-from node.contracts.deciding import Deciding
-from node.daemon.operating import DISMISS, RETRY, Order
-from node.daemon.reloading import Outcome
-from node.inbound import processing, reading_beside
+from node.contracts import outcome_reporter
+from node.contracts.matcher import SubmissionMatcher
+from node.daemon.operator_commands import DISMISS, RETRY, OperatorCommand
+from node.daemon.reload import OperatorResult
+from node.inbound import parse_worker_proxy, processor
 from node.inspection.trade_trace import trace
-from node.monitoring.client_habits import ClientHabits
+from node.monitoring.silent_clients import SilentClientDetector
 from node.overview import break_texts
-from node.overview.telling import today, why
+from node.overview.day_summary import explain_trade, summarize_day
 from node.recovery.restore import restore_store
-from node.replica import looking_ahead
-from node.settlement import answers
-from node.settlement.holds import list_waiting
+from node.replica import lookahead
+from node.settlement import custodian_responses
+from node.settlement.holds import list_held_messages
 from node.store import internal_errors
 from node.store.set_aside import list_failed
 from node.trade_index.index import TradeIndex
@@ -52,8 +52,8 @@ def scene(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.Mo
     monkeypatch.setattr(internal_errors, "POLL_SECONDS", 0.02)
     made = in_folder(tmp_path, MemoryLedger())
     if request.param != "one process":
-        monkeypatch.setattr(looking_ahead, "WORTH_JUDGING", 1)
-        monkeypatch.setattr(reading_beside, "WORTH_ASKING", 1)
+        monkeypatch.setattr(lookahead, "WORTH_JUDGING", 1)
+        monkeypatch.setattr(parse_worker_proxy, "WORTH_ASKING", 1)
         for node in made.nodes.values():
             node.make_workers = judged_by(2, reads=True)
     return made
@@ -80,9 +80,9 @@ class Bug:
         monkeypatch.setattr(owner, name, faulty)
 
 
-async def retry(node: Node, word: str = RETRY, name: str = "") -> Outcome:
-    order = Order(word=word, reference=name).model_dump_json().encode()
-    return Outcome.model_validate_json(await asyncio.to_thread(ask, node.folder, order))
+async def retry(node: Node, word: str = RETRY, name: str = "") -> OperatorResult:
+    order = OperatorCommand(word=word, reference=name).model_dump_json().encode()
+    return OperatorResult.model_validate_json(await asyncio.to_thread(send_request, node.folder, order))
 
 
 async def resumed(scene: Scene, how: str, *nodes: Node) -> None:
@@ -149,16 +149,16 @@ async def test_today_shows_both_figures_where_its_wording_fails(
 ):
     async with running(scene):
         await mismatched(scene)
-        Bug(monkeypatch, break_texts, "title")
+        Bug(monkeypatch, break_texts, "format_title")
         with TradeIndex(scene.sp1.folder) as index, seen(scene.sp1) as view:
-            [cause] = today(view, index, BROKER, DAY, NOW).causes
+            [cause] = summarize_day(view, index, BROKER, DAY, NOW).causes
         assert (cause.rows[0].yours, cause.rows[0].theirs) == ("56910", "56900")
         await until(lambda: errors(scene.sp1))
         assert trade_of(scene.sp1, "MISM") in errors(scene.sp1)[0]
 
 
 async def test_trades_go_on_where_statistics_fail(scene: Scene, monkeypatch: pytest.MonkeyPatch):
-    Bug(monkeypatch, ClientHabits, "silent")
+    Bug(monkeypatch, SilentClientDetector, "check")
     async with running(scene):
         await until(lambda: errors(scene.sp1))
         await traded(scene, 1)
@@ -174,9 +174,7 @@ async def test_a_message_that_cannot_be_read_is_kept(
     bug = {
         "decoding": lambda: Bug(monkeypatch, Client, "decode", lambda _, raw: b"A-2" in raw),
         "mapping": lambda: Bug(monkeypatch, Client, "read", lambda *given: "A-2" in str(given[2])),
-        "storing": lambda: Bug(
-            monkeypatch, processing, "queue_submission", lambda _, raw, *__: b"A-2" in raw
-        ),
+        "storing": lambda: Bug(monkeypatch, processor, "queue_submission", lambda _, raw, *__: b"A-2" in raw),
     }[step]()
     async with running(scene):
         for number in range(1, 5):
@@ -253,7 +251,7 @@ async def test_an_answer_that_cannot_be_written_is_sent_later(
         bug = Bug(monkeypatch, Client, "answer", lambda *of: of[2].trade and of[2].to[0].reference == "A-1")
     else:
         is_of_a1 = lambda one, role, *_: role == "investor" and one.kind == "result" and "A-1" in repr(one)  # noqa: E731 - as the other
-        bug = Bug(monkeypatch, answering, "answers", is_of_a1)
+        bug = Bug(monkeypatch, outcome_reporter, "answers", is_of_a1)
     async with running(scene):
         await traded(scene, 1)
         await traded(scene, 2)
@@ -262,11 +260,11 @@ async def test_an_answer_that_cannot_be_written_is_sent_later(
         assert kinds(scene.sp1, "broker").count("agreed") == 2
         assert f"the investor's answer about trade {trade}" in errors(scene.sp2)[0]
         with TradeIndex(scene.sp2.folder) as index, seen(scene.sp2) as view:
-            [cause] = today(view, index, INVESTOR, DAY, NOW).delayed
+            [cause] = summarize_day(view, index, INVESTOR, DAY, NOW).delayed
             assert [row.reference for row in cause.rows] == ["A-1"]
-            assert today(view, index, RIVAL, DAY, NOW).delayed == ()
-            assert "undelivered" in why(view, INVESTOR, "A-1", NOW).delayed.en
-            assert why(view, INVESTOR, "A-2", NOW).delayed is None
+            assert summarize_day(view, index, RIVAL, DAY, NOW).delayed == ()
+            assert "undelivered" in explain_trade(view, INVESTOR, "A-1", NOW).delayed.en
+            assert explain_trade(view, INVESTOR, "A-2", NOW).delayed is None
             assert trace(view, "A-1").set_aside[0].startswith("undelivered")
         bug.is_fixed = True
         await resumed(scene, how, scene.sp2)
@@ -330,7 +328,7 @@ async def test_an_instruction_that_cannot_be_written_is_sent_later_once(
         assert kinds(scene.sp2, "investor") == ["receipt", "agreed"]
         assert trade_of(scene.sp2, "MAGR") in errors(scene.sp2)[0]
         with seen(scene.sp2) as view:
-            assert "custodian is undelivered" in why(view, INVESTOR, "A-1", NOW).delayed.en
+            assert "custodian is undelivered" in explain_trade(view, INVESTOR, "A-1", NOW).delayed.en
             assert [one.state for one in trace(view, "A-1").settling] == ["held", "delivered"]
         bug.is_fixed = True
         await resumed(scene, how, scene.sp2)
@@ -357,23 +355,23 @@ async def test_a_dismissed_instruction_is_never_sent(scene: Scene, monkeypatch: 
         await scene.settled()
         assert len(instructions(scene)) == 1
         with seen(scene.sp2) as view:
-            assert list_waiting(view.connection) == []
+            assert list_held_messages(view.connection) == []
             assert "by hand" in trace(view, "A-1").settling[0].why[0]
             assert trace(view, "A-1").set_aside[0].startswith("dismissed")
-            assert why(view, INVESTOR, "A-1", NOW).delayed is None
+            assert explain_trade(view, INVESTOR, "A-1", NOW).delayed is None
         await scene.sp1.arrives("broker", broker_cancellation("X-1", "B-1"))
         await scene.settled()
         await scene.sp2.arrives("investor", file(block("A-1").replace("新規", "取消")))
         await scene.settled()
         with TradeIndex(scene.sp2.folder) as index, seen(scene.sp2) as view:
-            [cause] = today(view, index, INVESTOR, DAY, NOW).delayed
+            [cause] = summarize_day(view, index, INVESTOR, DAY, NOW).delayed
             assert (cause.acts, cause.rows[0].reference) == ("you", "A-1")
-            assert "Tell your custodian" in why(view, INVESTOR, "A-1", NOW).delayed.en
+            assert "Tell your custodian" in explain_trade(view, INVESTOR, "A-1", NOW).delayed.en
 
 
 async def test_a_custodians_answer_that_fails_counts_later(scene: Scene, monkeypatch: pytest.MonkeyPatch):
     with_custodian(scene)
-    bug = Bug(monkeypatch, answers, "_keep_answer")
+    bug = Bug(monkeypatch, custodian_responses, "_keep_answer")
     async with running(scene):
         await traded(scene, 1)
         first = found(r"SEME//(\w+)", instructions(scene))[0]
@@ -404,7 +402,7 @@ async def test_a_relationship_waits_in_order_where_its_matching_fails(
         assert f"matching position:{waiting(scene.sp1)[0]} between" in alarm
         assert not [key for key in scene.sp1.alarms() if key.startswith("contract")]
         with TradeIndex(scene.sp2.folder) as index, seen(scene.sp2) as view:
-            assert "on hold" in today(view, index, INVESTOR, DAY, NOW).delayed[0].title.en
+            assert "on hold" in summarize_day(view, index, INVESTOR, DAY, NOW).delayed[0].title.en
             assert trace(view, "A-2").set_aside[0].startswith("on hold")
             [failed] = list_failed(view.connection)
         assert (await retry(scene.sp2, DISMISS, failed.item.id)).refused
@@ -439,7 +437,10 @@ async def test_a_node_that_held_a_relationship_ends_as_one_that_did_not(
         await scene.sp2.arrives("rival", file(block("R-3", order="B-3")))
         await scene.settled()
         bug = Bug(
-            monkeypatch, Deciding, "_decision", lambda _, __, entry, *___: entry.submission.sender == INVESTOR
+            monkeypatch,
+            SubmissionMatcher,
+            "_decision",
+            lambda _, __, entry, *___: entry.submission.sender == INVESTOR,
         )
         await scene.sp1.start()
         await scene.settled()
@@ -450,7 +451,7 @@ async def test_a_node_that_held_a_relationship_ends_as_one_that_did_not(
             assert read(scene.sp1)[table] == read(scene.sp2)[table]
 
 
-@pytest.mark.parametrize("place", [(Client, "read"), (Client, "answer"), (Deciding, "_decision")])
+@pytest.mark.parametrize("place", [(Client, "read"), (Client, "answer"), (SubmissionMatcher, "_decision")])
 async def test_an_error_of_the_store_stops_the_node(
     scene: Scene, monkeypatch: pytest.MonkeyPatch, place: tuple[type, str]
 ):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from node.daemon.interpreter import Interpreter, this_interpreter
+from node.daemon.interpreter import PythonBuild, measure_interpreter
 
 OPTIMISED = "'--prefix=/usr/local' '--enable-optimizations'"
 
@@ -18,12 +18,12 @@ OPTIMISED = "'--prefix=/usr/local' '--enable-optimizations'"
 )
 def test_a_good_build_is_no_slow_one(prefix: str, options: str, ratio: float):
     """Not even where the machine is so busy that the measurement is wrong."""
-    assert not Interpreter("3.11.7", prefix, options, ratio).is_slow
+    assert not PythonBuild("3.11.7", prefix, options, ratio).is_slow
 
 
 def test_one_compiled_without_optimisation_is_slow():
-    assert Interpreter("3.11.7", "/home/you/.pyenv/versions/3.11.7", "'--enable-shared'", 1.2).is_slow
+    assert PythonBuild("3.11.7", "/home/you/.pyenv/versions/3.11.7", "'--enable-shared'", 1.2).is_slow
 
 
 def test_the_one_that_runs_is_measured():
-    assert this_interpreter().ratio > 0
+    assert measure_interpreter().ratio > 0

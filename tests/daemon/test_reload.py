@@ -10,20 +10,20 @@ from pathlib import Path
 from aiomqtt import Client as Subscriber
 from fix_certificates import Identity, identity
 from fix_peers import free_port, until
-from founding import lei
 from memory_ledger import MemoryLedger
 from mqtt_broker import Broker
-from page_people import cookie_of
-from running_node import Ended, yakujo
+from network_setup import lei
+from page_users import cookie_of
+from running_node import CommandResult, yakujo
 
 from adapters.links.http.access import token_digest
 from node.daemon import compose
-from node.daemon.operating import READ_AGAIN, Order, Outcome, operate
+from node.daemon.operator_commands import READ_AGAIN, OperatorCommand, OperatorResult, send_command
 from node.keys.keyring import KeyRing
-from node.network.loading import load_network
-from node.people.codes import Codes
-from node.people.sign_ins import SignIns
-from node.setup.data_folder import alone
+from node.network.loader import load_network
+from node.people.second_factor import TotpStore
+from node.people.sessions import PageSessions
+from node.setup.data_folder import lock_data_folder
 from node.setup.settings import load_settings
 from node.store.store import STORE_FILE, Store
 
@@ -48,7 +48,7 @@ class Operator:
         self.clients, self.exchange = folder / "clients", folder / "exchange" / MANAGER
         self.data = folder / "data"
 
-    async def types(self, *command: str) -> Ended:
+    async def types(self, *command: str) -> CommandResult:
         """A command."""
         return await asyncio.to_thread(yakujo, *command, self.folder)
 
@@ -58,10 +58,10 @@ class Operator:
         assert done.returncode == 0, done.stderr
         return done.stdout
 
-    async def order(self) -> Outcome:
+    async def order(self) -> OperatorResult:
         """The same as data: commands in one process cannot print at once."""
         settings = load_settings(self.folder / "node.toml")
-        return await asyncio.to_thread(operate, settings, Order(word=READ_AGAIN))
+        return await asyncio.to_thread(send_command, settings, OperatorCommand(word=READ_AGAIN))
 
     def replace(self, file: str, old: str, new: str) -> None:
         """Edit a file."""
@@ -94,7 +94,7 @@ async def served(folder: Path, meanwhile: Callable[[], None] = lambda: None) -> 
     meanwhile()
     settings.data_folder.mkdir(mode=0o700)
     ring, network = KeyRing.load(settings.keys_folder, None), load_network(settings.network_file)
-    with alone(settings.data_folder):
+    with lock_data_folder(settings.data_folder):
         async with Store(settings.data_folder / STORE_FILE) as store, asyncio.TaskGroup() as group:
             node = group.create_task(compose.serve(settings, network, ring, store, MemoryLedger(), ready.set))
             await ready.wait()
@@ -121,7 +121,7 @@ async def test_settings_change_while_the_node_runs(tmp_path: Path) -> None:
         assert await operator.gets("one", server) == 401
         assert added in await operator.reloads()
         assert await operator.gets("one", server) == 200
-        signed_in = cookie_of(SignIns(operator.data), "trial")
+        signed_in = cookie_of(PageSessions(operator.data), "trial")
 
         by_api.write_text(BY_API.format(token_digest("two")))
         server = identity(tmp_path, "api", address="127.0.0.1")
@@ -177,20 +177,20 @@ async def test_a_mistake_elsewhere_keeps_no_removed_person_signed_in(tmp_path: P
     for name in ("sato", "mori"):
         shutil.copy(people / "trial.toml", people / f"{name}.toml")
     async with served(folder):
-        sign_ins, codes = SignIns(operator.data), Codes(operator.data, lambda: 59)
+        sign_ins, codes = PageSessions(operator.data), TotpStore(operator.data, lambda: 59)
         await until(lambda: bool(sign_ins.roster.entries))
         cookies = {name: cookie_of(sign_ins, name) for name in ("trial", "sato", "mori")}
         for entry in sign_ins.roster.entries.values():
-            assert codes.keep(entry.person, SECRET, CODE)
+            assert codes.enrol(entry.person, SECRET, CODE)
         (people / "trial.toml").unlink()
         (people / "sato.toml").write_text("full_name = ")
         assert "person trial is removed" in (await operator.types("check")).stdout
-        assert sign_ins.person_of(cookies["trial"]) is not None
+        assert sign_ins.find_user(cookies["trial"]) is not None
         ended = await operator.types("reload")
         assert ended.returncode == 1
         assert "person trial is removed, and signed out" in ended.stdout.splitlines()
         assert "nothing else has changed" in ended.stderr
-        assert [name for name in cookies if sign_ins.person_of(cookies[name])] == ["sato", "mori"]
+        assert [name for name in cookies if sign_ins.find_user(cookies[name])] == ["sato", "mori"]
         assert [name for name in cookies if codes.has(name)] == ["sato", "mori"]
         (people / "sato.toml").unlink()
         await operator.reloads()
@@ -199,12 +199,12 @@ async def test_a_mistake_elsewhere_keeps_no_removed_person_signed_in(tmp_path: P
 
 async def is_signed_out_when_removed(operator: Operator, cookie: str) -> None:
     """A person whose file is gone, with a client whose file is."""
-    assert SignIns(operator.data).person_of(cookie) is not None
+    assert PageSessions(operator.data).find_user(cookie) is not None
     (operator.folder / "people" / "trial.toml").unlink()
     told = await operator.reloads()
     assert "client manager-api is removed" in told
     assert "person trial is removed, and signed out" in told
-    assert SignIns(operator.data).person_of(cookie) is None
+    assert PageSessions(operator.data).find_user(cookie) is None
 
 
 async def is_refused_as_a_whole(operator: Operator) -> None:

@@ -97,9 +97,9 @@ def test_a_long_start_asks_for_time(tmp_path: Path, monkeypatch: pytest.MonkeyPa
             async with Store(tmp_path / STORE_FILE):
                 ready()
 
-        monkeypatch.setattr(file, "damage_to_files", examine)
+        monkeypatch.setattr(file, "find_file_damage", examine)
         monkeypatch.setattr(process, "run_node", run_node)
-        monkeypatch.setattr(systemd, "START_ASKED_SECONDS", 0.3)
+        monkeypatch.setattr(systemd, "START_EXTENSION_SECONDS", 0.3)
         monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "notify"))
         assert process.serve(SimpleNamespace(sp="sp1")) == 0
         assert heard == [b"EXTEND_TIMEOUT_USEC=300000.0"] * 3

@@ -11,7 +11,7 @@ from fix_peers import fix_text
 from running_node import free_ports, yakujo
 
 from adapters.mapping.file import load_mapping
-from node.fix.recorded_log import Recording, recording_in
+from node.fix.recorded_log import RecordedLog, read_fix_log
 from node.setup.settings import load_settings
 
 ROOT = Path(__file__).parent.parent.parent
@@ -83,7 +83,7 @@ def in_utf_16() -> bytes:
 )
 def test_every_shape_of_log_has_the_same_messages(tmp_path: Path, log: bytes):
     (tmp_path / "log").write_bytes(log)
-    found = recording_in(tmp_path / "log")
+    found = read_fix_log(tmp_path / "log")
     assert [one.raw for one in found.messages] == SPOKEN
     assert not any(one.mended for one in found.messages)
     assert found.cut == ()
@@ -95,7 +95,7 @@ def test_an_engine_may_write_the_length_with_zeros(tmp_path: Path):
     before = head + b"\x019=0000" + rest[: rest.rfind(b"10=")]
     padded = before + b"10=%03d\x01" % (sum(before) % 256)
     (tmp_path / "log").write_bytes(padded.replace(b"\x01", b"|"))
-    [found] = recording_in(tmp_path / "log").messages
+    [found] = read_fix_log(tmp_path / "log").messages
     assert (found.raw, found.mended) == (padded, False)
 
 
@@ -103,7 +103,7 @@ def test_what_is_cut_or_changed_is_told(tmp_path: Path):
     """A log that hides passwords, and whose last line is not whole."""
     hidden = lines(b"|").replace(b"Secret1", b"***")
     (tmp_path / "log").write_bytes(hidden + SPOKEN[2][:100])
-    found: Recording = recording_in(tmp_path / "log")
+    found: RecordedLog = read_fix_log(tmp_path / "log")
     assert found.cut == (6,)
     assert [one.line for one in found.messages if one.mended] == [1]
     assert b"\x01554=***\x01" in found.messages[0].raw

@@ -15,10 +15,10 @@ from api_page import PAGE, REFERENCE
 from api_scene import BROKER, MANAGER
 from json_schema import faults
 
-from adapters.formats.canonical_json.format import CanonicalJson, submitted
+from adapters.formats.canonical_json.format import CanonicalJson, parse_submission
 from canonical.identifiers import Party
 from canonical.problems import Rule
-from node.api.document import openapi
+from node.api.document import build_openapi
 
 EXAMPLES = re.findall(
     r"^(\{\"messages\".*?)\n(?:```|END)$",
@@ -68,14 +68,14 @@ def replaced(tree: Any, name: Any, value: Any) -> Any:
 def wrong(value: Any, role: str, own: str) -> set[Rule]:
     """The rules that the node finds broken."""
     [decoded] = CanonicalJson().decode(json.dumps(value).encode())
-    _, problems, _ = submitted(str(decoded.fields["json"]), role, Party(lei=own))
+    _, problems, _ = parse_submission(str(decoded.fields["json"]), role, Party(lei=own))
     return {problem.rule for problem in problems}
 
 
 @pytest.mark.parametrize("text", EXAMPLES, ids=lambda text: json.loads(text)["messages"][0]["kind"])
 def test_the_document_and_the_node_agree(text: str):
     """Only that figures add up, and that what is said goes together, no schema can tell."""
-    schemas = openapi()["components"]["schemas"]
+    schemas = build_openapi()["components"]["schemas"]
     sides = ("investor", MANAGER) if '"broker":' in text else ("broker", BROKER)
     assert not wrong(json.loads(text), *sides)
     refused, taken = [], []

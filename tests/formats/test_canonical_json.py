@@ -11,7 +11,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as some
 from layouts import documents
 
-from adapters.formats.canonical_json.format import BYTES_MAX, DEPTH_MAX, CanonicalJson, pointed, submitted
+from adapters.formats.canonical_json.format import (
+    BYTES_MAX,
+    DEPTH_MAX,
+    CanonicalJson,
+    add_json_pointer,
+    parse_submission,
+)
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Party
 from canonical.message import MESSAGE, Kind
@@ -25,7 +31,7 @@ def problems_of(raw: bytes) -> list[Problem]:
     [decoded] = CanonicalJson().decode(raw)
     if decoded.problems:
         return list(decoded.problems)
-    return list(submitted(str(decoded.fields["json"]), "investor", OWN)[1])
+    return list(parse_submission(str(decoded.fields["json"]), "investor", OWN)[1])
 
 
 def places(raw: bytes) -> dict[str, Rule]:
@@ -41,7 +47,7 @@ def body(*messages: Any, **more: Any) -> bytes:
 def test_what_the_layout_holds_is_taken_as_it_is(document: dict[str, Any]):
     message = MESSAGE.validate_python(document)
     [decoded] = CanonicalJson().decode(b'{"messages":[%s]}' % canonical_bytes(message))
-    messages, problems, _ = submitted(str(decoded.fields["json"]), "investor", OWN)
+    messages, problems, _ = parse_submission(str(decoded.fields["json"]), "investor", OWN)
     assert (messages, problems) == ((message,), ())
 
 
@@ -116,7 +122,7 @@ def test_what_master_data_lacks_is_told_at_its_place():
     document = json.loads(body(figures("investor_calculation", "K1")))
     place, code = "funds/1/account/code", document["messages"][0]["funds"][1]["account"]["code"]
     unknown = Problem(field=place, path=place, value=code, rule=Rule.UNKNOWN_ACCOUNT, text="unknown")
-    told = pointed(document, unknown)
+    told = add_json_pointer(document, unknown)
     assert (told.field, told.path) == (f"/messages/0/{place}", "funds.1.account.code")
 
 

@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 
 from adapters.catalog import FORMATS, LINKS
-from adapters.format import Decoded, Fields, Format
+from adapters.format import Fields, Format, NativeMessage
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem
 
 GOLDEN = Path(__file__).parent.parent / "golden"
@@ -97,7 +97,7 @@ def hostile(raw: bytes, chance: random.Random) -> Iterator[bytes]:
         yield bytes(broken[: chance.choice((len(broken), chance.randrange(len(broken) + 1)))])
 
 
-def judge(read: tuple[Decoded, ...]) -> None:
+def judge(read: tuple[NativeMessage, ...]) -> None:
     """There is something to answer with, and it is bounded and printable."""
     assert read
     for one in read:

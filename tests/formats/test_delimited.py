@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from adapters.format import Decoded, Fields
-from adapters.formats.delimited.format import Delimited
+from adapters.format import Fields, NativeMessage
+from adapters.formats.delimited.format import DelimitedFormat
 from adapters.formats.delimited.layout import LINE, ROWS, DelimitedLayout
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Rule
 
@@ -29,8 +29,8 @@ def without_lines(fields: Fields) -> Fields:
 def test_rows_of_a_group_are_one_message_and_a_bad_row_spoils_its_own_group_alone() -> None:
     """One bad row does not hold up the other blocks of the same file."""
     raw = b"price,ref,fund\n10,B1,F1\n20,B2,F1\n10,B1,F2\n21,B2,F2\n20,B2\n"
-    first, second = Delimited(GROUPED).decode(raw)
-    assert first == Decoded(
+    first, second = DelimitedFormat(GROUPED).decode(raw)
+    assert first == NativeMessage(
         "grouped",
         {
             LINE: "2",
@@ -48,7 +48,7 @@ def test_rows_of_a_group_are_one_message_and_a_bad_row_spoils_its_own_group_alon
 
 def test_a_row_whose_group_is_in_doubt_refuses_the_file() -> None:
     """No block goes on while a row that may be its own was misread."""
-    (refused,) = Delimited(GROUPED).decode(b"price,ref,fund\n10,B1,F1\n1,000,B1,F2\n")
+    (refused,) = DelimitedFormat(GROUPED).decode(b"price,ref,fund\n10,B1,F1\n1,000,B1,F2\n")
     assert refused.fields == {}
     assert "send all again" in refused.problems[-1].text
 
@@ -59,7 +59,7 @@ def test_a_file_without_a_header_in_another_delimiter(delimiter: str) -> None:
     layout = DelimitedLayout(name="plain", columns=("ref", "qty", "備考"), header=False)
     rows = [["R1", '"30,000"', '"a\nb"'], ["R2", '"1,000"', ""]]
     other, usual = ("\n".join(map(mark.join, rows)).encode() for mark in (delimiter, ","))
-    assert Delimited(layout).decode(other) == Delimited(layout).decode(usual)
+    assert DelimitedFormat(layout).decode(other) == DelimitedFormat(layout).decode(usual)
 
 
 def test_columns_with_a_decimal_comma_are_read_and_written_so() -> None:
@@ -67,11 +67,13 @@ def test_columns_with_a_decimal_comma_are_read_and_written_so() -> None:
     layout = DelimitedLayout(
         name="plain", columns=("ref", "qty", "price"), delimiter=";", decimal_comma=("qty", "price")
     )
-    codec = Delimited(layout)
+    codec = DelimitedFormat(layout)
     [message] = codec.decode(b"ref;qty;price\nR1;20.000;2.845,50\n")
-    assert message == Decoded("plain", {LINE: "2", "ref": "R1", "qty": "20000", "price": "2845.50"}, line=2)
+    assert message == NativeMessage(
+        "plain", {LINE: "2", "ref": "R1", "qty": "20000", "price": "2845.50"}, line=2
+    )
     assert codec.encode([message]) == b"ref;qty;price\r\nR1;20000;2845,50\r\n"
-    [doubtful] = Delimited(layout.model_copy(update={"decimal_comma": ("price",)})).decode(
+    [doubtful] = DelimitedFormat(layout.model_copy(update={"decimal_comma": ("price",)})).decode(
         b"ref;qty;price\nR1;20.000;2.845,50\n"
     )
     [problem] = doubtful.problems
@@ -94,13 +96,13 @@ def test_columns_with_a_decimal_comma_are_read_and_written_so() -> None:
 )
 def test_numbers_with_a_decimal_comma(cell: str, number: str) -> None:
     layout = DelimitedLayout(name="plain", columns=("ref", "qty"), delimiter=";", decimal_comma=("qty",))
-    [message] = Delimited(layout).decode(f"ref;qty\nR1;{cell}\n".encode())
+    [message] = DelimitedFormat(layout).decode(f"ref;qty\nR1;{cell}\n".encode())
     assert message.fields["qty"] == number
 
 
 def test_an_absent_column_is_absent_and_an_empty_cell_is_empty() -> None:
     """A mapping can tell what was not said from what was said to be nothing."""
-    (message,) = Delimited(PLAIN).decode("備考,ref\n,R1\n".encode())
+    (message,) = DelimitedFormat(PLAIN).decode("備考,ref\n,R1\n".encode())
     assert message.fields == {LINE: "2", "備考": "", "ref": "R1"}
 
 
@@ -108,14 +110,14 @@ def test_any_line_end_and_a_byte_order_mark_are_read() -> None:
     """A file edited on another system says the same."""
     for newline in ("\n", "\r", "\r\n"):
         raw = ("\ufeff" + newline.join(["ref,qty,備考", "R1,1,a\u2028b", "R2,2,c"])).encode()
-        assert [message.line for message in Delimited(PLAIN).decode(raw)] == [2, 3]
-        assert Delimited(PLAIN).decode(raw)[0].fields["備考"] == "a\u2028b"
+        assert [message.line for message in DelimitedFormat(PLAIN).decode(raw)] == [2, 3]
+        assert DelimitedFormat(PLAIN).decode(raw)[0].fields["備考"] == "a\u2028b"
 
 
 def test_problems_beyond_the_most_that_a_message_may_have_are_counted() -> None:
     """A hopeless file gets an answer of bounded size."""
     raw = b"price,ref,fund\n10,B1,F1\n" + b"10,B1\n" * 500
-    (message,) = Delimited(GROUPED).decode(raw)
+    (message,) = DelimitedFormat(GROUPED).decode(raw)
     assert len(message.problems) == PROBLEMS_PER_MESSAGE_MAX
     assert message.problems[-1].text.startswith("There are 401 more problems")
 
@@ -124,11 +126,11 @@ def test_what_an_encoding_lacks_is_marked_and_told() -> None:
     """A name is never silently misspelt: what CP932 lacks is a geta mark, and told with its place."""
     layout = DelimitedLayout(name="out", columns=("ref", "備考"), encoding="cp932")
     messages = [
-        Decoded("out", {"ref": "R1", "備考": "1\n2"}),
-        Decoded("out", {"ref": "R2", "備考": "𠮷野家 ①～〜", "extra": "x"}),
-        Decoded("out", {"ref": "a\0b"}),
+        NativeMessage("out", {"ref": "R1", "備考": "1\n2"}),
+        NativeMessage("out", {"ref": "R2", "備考": "𠮷野家 ①～〜", "extra": "x"}),
+        NativeMessage("out", {"ref": "a\0b"}),
     ]
-    codec = Delimited(layout)
+    codec = DelimitedFormat(layout)
     assert codec.encode(messages).decode("cp932") == ('ref,備考\r\nR1,"1\n2"\r\nR2,〓野家 ①～～\r\na〓b,\r\n')
     losses = [(loss.field, loss.line, loss.rule) for loss in codec.losses(messages)]
     assert losses == [
@@ -141,17 +143,17 @@ def test_what_an_encoding_lacks_is_marked_and_told() -> None:
 def test_without_quotes_a_delimiter_in_a_value_is_told() -> None:
     """A file without quoting cannot shift a value into the next column."""
     layout = DelimitedLayout(name="out", columns=("a", "b"), quote="", delimiter="\t", header=False)
-    messages = [Decoded("out", {"a": 'x\ty"', "b": "z"})]
-    assert Delimited(layout).encode(messages) == 'x〓y"\tz\r\n'.encode()
-    assert [loss.field for loss in Delimited(layout).losses(messages)] == ["a"]
+    messages = [NativeMessage("out", {"a": 'x\ty"', "b": "z"})]
+    assert DelimitedFormat(layout).encode(messages) == 'x〓y"\tz\r\n'.encode()
+    assert [loss.field for loss in DelimitedFormat(layout).losses(messages)] == ["a"]
 
 
 def test_a_message_with_rows_is_written_with_its_common_fields_in_each() -> None:
     """A result per fund is a row per fund, with the block's reference in each."""
-    message = Decoded("out", {"ref": "B1", ROWS: [{"qty": "1"}, {"qty": "2", "備考": "=SUM(A1)"}]})
-    text = Delimited(PLAIN).encode([message]).decode()
+    message = NativeMessage("out", {"ref": "B1", ROWS: [{"qty": "1"}, {"qty": "2", "備考": "=SUM(A1)"}]})
+    text = DelimitedFormat(PLAIN).encode([message]).decode()
     assert text == 'ref,qty,備考\r\nB1,1,\r\nB1,2,"=""=SUM(A1)"""\r\n'
-    assert Delimited(PLAIN).encode([]).decode() == "ref,qty,備考\r\n"
+    assert DelimitedFormat(PLAIN).encode([]).decode() == "ref,qty,備考\r\n"
 
 
 CP932_LETTERS = "".join(
@@ -182,8 +184,8 @@ def test_what_is_written_is_read_back(data: st.DataObject) -> None:
     rows = data.draw(
         st.lists(st.tuples(cell, cell, cell).filter(lambda row: "".join(row).strip()), min_size=1, max_size=5)
     )
-    messages = [Decoded("any", dict(zip(layout.columns, row, strict=True))) for row in rows]
-    codec = Delimited(layout)
+    messages = [NativeMessage("any", dict(zip(layout.columns, row, strict=True))) for row in rows]
+    codec = DelimitedFormat(layout)
     assert codec.losses(messages) == []
     read = codec.decode(codec.encode(messages))
     assert [without_lines(message.fields) for message in read] == [message.fields for message in messages]
@@ -195,13 +197,13 @@ def test_what_is_written_is_read_back(data: st.DataObject) -> None:
 def test_groups_that_are_written_are_read_back(groups: dict[str, list[str]]) -> None:
     """A block and its funds stay together in a file."""
     messages = [
-        Decoded(
+        NativeMessage(
             "grouped",
             {"ref": ref, "price": "1", ROWS: [{"price": "1", "ref": ref, "fund": fund} for fund in funds]},
         )
         for ref, funds in groups.items()
     ]
-    read = Delimited(GROUPED).decode(Delimited(GROUPED).encode(messages))
+    read = DelimitedFormat(GROUPED).decode(DelimitedFormat(GROUPED).encode(messages))
     assert [without_lines(message.fields) for message in read] == [message.fields for message in messages]
 
 
@@ -239,7 +241,7 @@ def test_no_bytes_raise_or_leave_text_that_cannot_be_stored(
 ) -> None:
     """Whatever a client sends, the daemon answers."""
     raw = start + rest
-    messages = Delimited(layout).decode(raw)
+    messages = DelimitedFormat(layout).decode(raw)
     assert messages
     line_max = raw.count(b"\n") + raw.count(b"\r") + 1
     for message in messages:

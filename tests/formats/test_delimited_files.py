@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from adapters.formats.delimited.format import Delimited
+from adapters.formats.delimited.format import DelimitedFormat
 from adapters.formats.delimited.layout import DelimitedLayout
 
 HERE = Path(__file__).parent.parent
@@ -21,7 +21,7 @@ def settings_in(file: Path) -> dict[str, Any]:
 @pytest.mark.parametrize("folder", GOLDEN, ids=lambda folder: folder.name)
 def test_a_golden_file_is_written_back(folder: Path) -> None:
     """A file goes out in the client's own way; written.csv has it where that is not as it came."""
-    codec = Delimited(DelimitedLayout.model_validate(settings_in(folder / "layout.toml")))
+    codec = DelimitedFormat(DelimitedLayout.model_validate(settings_in(folder / "layout.toml")))
     came, written = folder / "message.csv", folder / "written.csv"
     messages = codec.decode(came.read_bytes())
     assert codec.encode(messages) == (written if written.exists() else came).read_bytes()
@@ -33,7 +33,7 @@ def test_a_broken_file_is_refused_with_rule_line_and_column(file: Path) -> None:
     """A client hears where its file is broken, all at once, and what is whole in it is used."""
     expected = settings_in(file.with_suffix(".toml"))
     layout = settings_in(file.parent / "layout.toml") | expected.get("layout", {})
-    messages = Delimited(DelimitedLayout.model_validate(layout)).decode(file.read_bytes())
+    messages = DelimitedFormat(DelimitedLayout.model_validate(layout)).decode(file.read_bytes())
     found = [
         (message.line, [(problem.field, problem.rule, problem.line) for problem in message.problems])
         for message in messages

@@ -5,7 +5,7 @@ import tracemalloc
 import pytest
 from pydantic import ValidationError
 
-from adapters.formats.delimited.format import Delimited
+from adapters.formats.delimited.format import DelimitedFormat
 from adapters.formats.delimited.layout import DelimitedLayout, DelimitedLimits
 from canonical.problems import Rule
 
@@ -17,7 +17,7 @@ PLAIN = DelimitedLayout(name="plain", columns=("ref", "qty", "備考"))
 )
 def test_endless_cells_and_rows_are_too_large(defect: bytes) -> None:
     """A file without an end is refused as too large, also by limits that are not our own."""
-    (refused,) = Delimited(PLAIN).decode(b"ref,qty\n" + defect)
+    (refused,) = DelimitedFormat(PLAIN).decode(b"ref,qty\n" + defect)
     assert [problem.rule for problem in refused.problems] == [Rule.TOO_LARGE]
 
 
@@ -30,7 +30,7 @@ def test_a_huge_file_is_refused_in_little_memory(raw: bytes, said: str) -> None:
     """A 50 MB file or one of a million rows is refused whole, with advice, and does not harm the daemon."""
     tracemalloc.start()
     try:
-        (refused,) = Delimited(PLAIN).decode(raw)
+        (refused,) = DelimitedFormat(PLAIN).decode(raw)
         peak = tracemalloc.get_traced_memory()[1]
     finally:
         tracemalloc.stop()
@@ -45,8 +45,8 @@ def test_as_many_rows_as_allowed_are_read() -> None:
     """A limit is what it says: that many are taken, one more is not."""
     layout = PLAIN.model_copy(update={"limits": DelimitedLimits(rows_max=3)})
     raw = b"ref,qty\r\n" + b"\r\n" * 5 + b"R1,1\r\n" * 3
-    assert len(Delimited(layout).decode(raw)) == 3
-    assert Delimited(layout).decode(raw + b"R1,1")[0].problems[0].rule is Rule.TOO_LARGE
+    assert len(DelimitedFormat(layout).decode(raw)) == 3
+    assert DelimitedFormat(layout).decode(raw + b"R1,1")[0].problems[0].rule is Rule.TOO_LARGE
 
 
 @pytest.mark.parametrize(

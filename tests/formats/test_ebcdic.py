@@ -6,7 +6,7 @@ from itertools import product
 
 import pytest
 
-from adapters.formats.fixed_width.ebcdic import PAGES, decoded, encoded
+from adapters.formats.fixed_width.ebcdic import PAGES, decode_field, encode_field
 
 IBM = {"cp930": "IBM930", "cp939": "IBM939"}
 # Of two Unicode characters for one of theirs the second is that of CP932 files.
@@ -30,27 +30,27 @@ def test_every_character_is_that_of_iconv(page: str):
     known = [code for code in singles + doubles if is_character(code, page)]
     assert len(known) > 11_000
     raw = b"".join(known)
-    text = decoded(raw, page)
+    text = decode_field(raw, page)
     assert text == converted(raw, IBM[page], "UTF-8").decode().translate(WINDOWS)
-    assert decoded(encoded(text, page), page) == text
+    assert decode_field(encode_field(text, page), page) == text
 
 
 def is_character(code: bytes, page: str) -> bool:
     try:
-        decoded(code, page)
+        decode_field(code, page)
     except UnicodeDecodeError:
         return False
     return True
 
 
 def test_shift_codes_stand_where_the_width_changes():
-    assert encoded("ﾄﾖﾀ自動車 KK", "cp930").hex(" ") == "95 ac 91 0e 45 c3 45 e4 46 53 0f 40 d2 d2"
-    assert encoded("abc", "cp939") == "abc".encode("cp037")
-    assert encoded("①", "cp939") == encoded("?", "cp939")
+    assert encode_field("ﾄﾖﾀ自動車 KK", "cp930").hex(" ") == "95 ac 91 0e 45 c3 45 e4 46 53 0f 40 d2 d2"
+    assert encode_field("abc", "cp939") == "abc".encode("cp037")
+    assert encode_field("①", "cp939") == encode_field("?", "cp939")
 
 
 def test_a_name_that_was_cut_is_read_as_far_as_it_goes():
     """A field that ends among characters of two bytes lacks the code that shifts back."""
-    assert decoded(bytes.fromhex("0e45c345e4"), "cp930") == "自動"
+    assert decode_field(bytes.fromhex("0e45c345e4"), "cp930") == "自動"
     with pytest.raises(UnicodeDecodeError):
-        decoded(bytes.fromhex("0e45c345"), "cp930")
+        decode_field(bytes.fromhex("0e45c345"), "cp930")

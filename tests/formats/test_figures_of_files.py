@@ -5,15 +5,15 @@ import io
 import pytest
 
 from adapters import sections
-from adapters.format import Decoded
-from adapters.formats.delimited.format import Delimited
+from adapters.format import NativeMessage
+from adapters.formats.delimited.format import DelimitedFormat
 from adapters.formats.delimited.layout import DelimitedLayout
 
 COLUMNS = ("ref", "quantity", "price", "remarks")
 
 
-def codec(delimiter: str = ",") -> Delimited:
-    return Delimited(DelimitedLayout(name="trades", columns=COLUMNS, delimiter=delimiter))
+def codec(delimiter: str = ",") -> DelimitedFormat:
+    return DelimitedFormat(DelimitedLayout(name="trades", columns=COLUMNS, delimiter=delimiter))
 
 
 def file_of(*rows: tuple[str, ...], delimiter: str = ",") -> bytes:
@@ -21,7 +21,7 @@ def file_of(*rows: tuple[str, ...], delimiter: str = ",") -> bytes:
     return "".join(delimiter.join(row) + "\n" for row in quoted).encode()
 
 
-def told(messages: tuple[Decoded, ...]) -> list[list[str]]:
+def told(messages: tuple[NativeMessage, ...]) -> list[list[str]]:
     """The values that each message is rejected for."""
     return [[problem.value for problem in message.problems] for message in messages]
 

@@ -6,16 +6,16 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
-from adapters.format import Decoded, Fields, Format
+from adapters.format import Fields, Format, NativeMessage
 from adapters.formats.fix.dictionary import (
     DictionaryError,
     DictionaryMissingError,
-    installed,
+    get_installed_path,
     load,
 )
 from adapters.formats.fix.format import FixFormat
 from adapters.formats.fix.scan import FIELDS_MAX, GROUP_ENTRIES_MAX, MESSAGE_BYTES_MAX
-from adapters.formats.fix.text import CHARSETS, can_say, from_bytes, is_text, sayable
+from adapters.formats.fix.text import CHARSETS, can_encode, from_bytes, is_text, make_encodable
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 
 GOLDEN = sorted((Path(__file__).parent.parent / "golden" / "fix").iterdir())
@@ -23,20 +23,20 @@ BROKEN = sorted((Path(__file__).parent.parent / "broken" / "fix").glob("*.fix"))
 _CHECK_FRAMING = (True,)  # SWIG takes no keywords
 
 needs_dictionary = pytest.mark.skipif(
-    not installed().is_file(), reason="quickfix is not installed: no dictionary"
+    not get_installed_path().is_file(), reason="quickfix is not installed: no dictionary"
 )
 pytestmark = needs_dictionary
 few = settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 
 
-def faults(read: Decoded) -> tuple[Problem, ...]:
+def faults(read: NativeMessage) -> tuple[Problem, ...]:
     """All that is wrong with a message, whatever follows from it."""
     return (*read.problems, *read.doubts, *read.objections)
 
 
 @pytest.fixture(scope="module")
 def fix44() -> FixFormat:
-    return FixFormat(load(installed()))
+    return FixFormat(load(get_installed_path()))
 
 
 @pytest.mark.parametrize("folder", GOLDEN, ids=lambda folder: folder.name)
@@ -86,7 +86,7 @@ def test_problems_are_limited_and_printable(fix44: FixFormat) -> None:
 
 def test_own_tags_in_front_of_an_entry_belong_to_it(fix44: FixFormat) -> None:
     """Also where only some accounts have them, and behind a fee of the account before."""
-    raw = fix44.encode([Decoded("J", {"70": "J1", "71": "0", "78": [{"79": "F1", "80": "1"}]})])
+    raw = fix44.encode([NativeMessage("J", {"70": "J1", "71": "0", "78": [{"79": "F1", "80": "1"}]})])
     accounts = (
         "78=3|9001=a|79=F1|80=1|136=1|9002=x|137=5|139=9|79=F2|80=2|136=1|137=6|139=9|9001=c|79=F3|80=3"
     )
@@ -111,33 +111,33 @@ def test_padded_body_length(fix44: FixFormat) -> None:
 def test_data_in_each_charset(fix44: FixFormat, charset: str) -> None:
     """Data may hold separators, "=" and trail bytes that look like ASCII; 354 is written for the caller."""
     fields = _fields() | {"355": "配分指図の備考\x01表=ソ\x0110=000\x01能"}
-    fields = fix44.ordered("AS", {"347": charset, **fields})
-    (read,) = fix44.decode(fix44.encode([Decoded("AS", fields)]))
+    fields = fix44.sort_fields("AS", {"347": charset, **fields})
+    (read,) = fix44.decode(fix44.encode([NativeMessage("AS", fields)]))
     assert not faults(read)
     assert read.fields["355"] == fields["355"]
-    assert fix44.encode([read]) == fix44.encode([Decoded("AS", fields)])
+    assert fix44.encode([read]) == fix44.encode([NativeMessage("AS", fields)])
 
 
 def test_plain_text_in_the_charset_of_the_session() -> None:
-    codec = FixFormat(load(installed()), charset="Shift_JIS")
-    raw = codec.encode([Decoded("AS", _fields() | {"58": "表示と能力"})])
+    codec = FixFormat(load(get_installed_path()), charset="Shift_JIS")
+    raw = codec.encode([NativeMessage("AS", _fields() | {"58": "表示と能力"})])
     (read,) = codec.decode(raw)
     assert (read.fields["58"], faults(read), codec.encode([read])) == ("表示と能力", (), raw)
 
 
 def test_binary_data_is_no_text(fix44: FixFormat) -> None:
-    raw = fix44.encode([Decoded("AS", {"90": "", "91": "\udcff\udc80\x01", **_fields()})])
+    raw = fix44.encode([NativeMessage("AS", {"90": "", "91": "\udcff\udc80\x01", **_fields()})])
     assert not faults(fix44.decode(raw)[0])
 
 
 def test_encoding_a_separator_is_a_bug(fix44: FixFormat) -> None:
     with pytest.raises(AssertionError, match="58"):
-        fix44.encode([Decoded("AS", {"58": "a\x0110=000"})])
+        fix44.encode([NativeMessage("AS", {"58": "a\x0110=000"})])
 
 
 def test_text_of_a_user_is_made_sayable() -> None:
-    assert sayable("高橋🙂\x01", "Shift_JIS") == "高橋??"
-    assert can_say("①高", "EUC-JP")
+    assert make_encodable("高橋🙂\x01", "Shift_JIS") == "高橋??"
+    assert can_encode("①高", "EUC-JP")
 
 
 def test_order_is_that_of_the_dictionary(fix44: FixFormat) -> None:
@@ -148,7 +148,7 @@ def test_order_is_that_of_the_dictionary(fix44: FixFormat) -> None:
         "89": "s",
         "34": "1",
     }
-    assert list(fix44.ordered("J", {**mixed, "30001": "y", "70": "A"})) == [
+    assert list(fix44.sort_fields("J", {**mixed, "30001": "y", "70": "A"})) == [
         "34",
         "70",
         "354",
@@ -157,7 +157,7 @@ def test_order_is_that_of_the_dictionary(fix44: FixFormat) -> None:
         "30001",
         "89",
     ]
-    assert fix44.ordered("J", mixed)["78"] == [{"79": "F", "80": "1", "20001": "x"}]
+    assert fix44.sort_fields("J", mixed)["78"] == [{"79": "F", "80": "1", "20001": "x"}]
 
 
 def test_missing_dictionary_says_what_to_do(tmp_path: Path) -> None:
@@ -188,7 +188,7 @@ def test_unusable_dictionary(tmp_path: Path, text: str, said: str) -> None:
 
 
 def test_every_installed_dictionary_loads() -> None:
-    for path in installed().parent.glob("FIX*.xml"):
+    for path in get_installed_path().parent.glob("FIX*.xml"):
         assert load(path).version
 
 
@@ -196,7 +196,7 @@ def test_every_installed_dictionary_loads() -> None:
 def accepted() -> Callable[[bytes], bool]:
     """What quickfix says of a message with its own dictionary."""
     engine = pytest.importorskip("quickfix", exc_type=ImportError)
-    dictionary = engine.DataDictionary(str(installed()))
+    dictionary = engine.DataDictionary(str(get_installed_path()))
 
     def ask(raw: bytes) -> bool:
         try:
@@ -217,7 +217,7 @@ def test_quickfix_accepts_what_is_accepted_here(
     if faults(read) or read.fields.get("347") not in (None, "UTF-8") or "own_tags" in folder.name:
         pytest.skip("quickfix reads UTF-8 alone, and ends a group at a tag that it does not know")
     assert accepted(fix44.encode([read]))
-    assert accepted(fix44.encode([Decoded(read.message, fix44.ordered(read.message, read.fields))]))
+    assert accepted(fix44.encode([NativeMessage(read.message, fix44.sort_fields(read.message, read.fields))]))
 
 
 @pytest.mark.parametrize("path", BROKEN, ids=lambda path: path.stem)
@@ -245,4 +245,6 @@ def _fields() -> Fields:
 
 def _report(note: str = "note", funds: int = 1) -> bytes:
     entries: list[Fields] = [{"79": f"F{number}", "80": "1"} for number in range(funds)]
-    return FixFormat(load(installed())).encode([Decoded("AS", _fields() | {"58": note, "78": entries})])
+    return FixFormat(load(get_installed_path())).encode(
+        [NativeMessage("AS", _fields() | {"58": note, "78": entries})]
+    )

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from adapters.format import Decoded
-from adapters.formats.fix.dictionary import installed, load
+from adapters.format import NativeMessage
+from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.formats.fix.format import FixFormat
 from canonical.problems import Problem
 
@@ -37,7 +37,9 @@ VALID_NEIGHBOURS = {
     "P_FIX44_invalid_01.fix": "no MatchStatus (573), which FIX 4.4 leaves optional",
 }
 
-pytestmark = pytest.mark.skipif(not installed().is_file(), reason="quickfix is not installed: no dictionary")
+pytestmark = pytest.mark.skipif(
+    not get_installed_path().is_file(), reason="quickfix is not installed: no dictionary"
+)
 
 
 @dataclass(frozen=True)
@@ -50,7 +52,7 @@ class Sample:
     raw: bytes
 
 
-def faults(read: Decoded) -> tuple[Problem, ...]:
+def faults(read: NativeMessage) -> tuple[Problem, ...]:
     """All that is wrong with a message, whatever follows from it."""
     return (*read.problems, *read.doubts, *read.objections)
 
@@ -64,7 +66,7 @@ def samples(shared_directory: Path) -> list[Sample]:
 
 @pytest.fixture(scope="module")
 def fix44() -> FixFormat:
-    return FixFormat(load(installed()))
+    return FixFormat(load(get_installed_path()))
 
 
 def test_valid_samples_come_back(samples: list[Sample], fix44: FixFormat) -> None:
@@ -102,7 +104,7 @@ def test_no_sample_raises(shared_directory: Path, fix44: FixFormat) -> None:
 
 
 def test_other_versions_are_read_with_their_dictionaries(shared_directory: Path) -> None:
-    fix42 = FixFormat(load(installed("FIX.4.2")), "FIX.4.2")
+    fix42 = FixFormat(load(get_installed_path("FIX.4.2")), "FIX.4.2")
     paths = sorted((shared_directory / "samples" / "fix").glob("*_FIX42_valid_*.fix"))
     read = [fix42.decode(path.read_bytes())[0] for path in paths]
     assert [fix42.encode([one]) for one in read] == [path.read_bytes() for path in paths]
@@ -112,7 +114,7 @@ def test_other_versions_are_read_with_their_dictionaries(shared_directory: Path)
 def refused(samples: list[Sample]) -> list[Sample]:
     """The samples that quickfix's own parser or validator refuses."""
     engine = pytest.importorskip("quickfix", exc_type=ImportError)
-    dictionary = engine.DataDictionary(str(installed()))
+    dictionary = engine.DataDictionary(str(get_installed_path()))
     check_framing = (True,)  # SWIG takes no keywords
 
     def refuses(sample: Sample) -> bool:

@@ -7,8 +7,8 @@ import pytest
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 
-from adapters.format import Decoded, Fields
-from adapters.formats.fix.dictionary import DictionaryLevel, FixDictionary, installed, load
+from adapters.format import Fields, NativeMessage
+from adapters.formats.fix.dictionary import DictionaryLevel, FixDictionary, get_installed_path, load
 from adapters.formats.fix.format import FixFormat
 from adapters.formats.fix.text import CHARSETS, from_bytes, is_text, to_bytes
 from canonical.problems import Rule
@@ -16,7 +16,9 @@ from canonical.problems import Rule
 GOLDEN = sorted((Path(__file__).parent.parent / "golden" / "fix").iterdir())
 MESSAGES = ("8", "AE", "J", "P", "AS", "AT", "AK", "AU")
 
-pytestmark = pytest.mark.skipif(not installed().is_file(), reason="quickfix is not installed: no dictionary")
+pytestmark = pytest.mark.skipif(
+    not get_installed_path().is_file(), reason="quickfix is not installed: no dictionary"
+)
 few = settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 PIECES = [
     b"8=FIX.4.4",
@@ -38,9 +40,9 @@ PIECES = [
 @given(st.randoms(use_true_random=False))
 def test_any_tree_comes_back(message: str, chance: random.Random) -> None:
     """Whatever the dictionary allows is read as it was written; only conditional rules may object."""
-    codec = FixFormat(load(installed()))
-    fields = codec.ordered(message, _tree(chance, codec.dictionary, codec.dictionary.message(message)))
-    raw = codec.encode([Decoded(message, fields)])
+    codec = FixFormat(load(get_installed_path()))
+    fields = codec.sort_fields(message, _tree(chance, codec.dictionary, codec.dictionary.message(message)))
+    raw = codec.encode([NativeMessage(message, fields)])
     (read,) = codec.decode(raw)
     assert read.problems == read.doubts == ()
     assert {found.rule for found in read.objections} <= {Rule.REQUIRED}
@@ -51,11 +53,11 @@ def test_any_tree_comes_back(message: str, chance: random.Random) -> None:
 def test_quickfix_accepts_any_tree() -> None:
     """What is written in the dictionary's order passes the validator of the engine on the other side."""
     engine = pytest.importorskip("quickfix", exc_type=ImportError)
-    dictionary = engine.DataDictionary(str(installed()))
-    codec, chance, check_framing = FixFormat(load(installed())), random.Random(1), (True,)
+    dictionary = engine.DataDictionary(str(get_installed_path()))
+    codec, chance, check_framing = FixFormat(load(get_installed_path())), random.Random(1), (True,)
     for message in MESSAGES * 25:
         fields = _tree(chance, codec.dictionary, codec.dictionary.message(message))
-        raw = codec.encode([Decoded(message, codec.ordered(message, fields))])
+        raw = codec.encode([NativeMessage(message, codec.sort_fields(message, fields))])
         dictionary.validate(engine.Message(raw.decode(), dictionary, *check_framing))
 
 
@@ -71,7 +73,7 @@ def test_quickfix_accepts_any_tree() -> None:
 )
 def test_any_bytes_are_read(raw: bytes) -> None:
     """No bytes raise, and what was read can be written."""
-    codec = FixFormat(load(installed()))
+    codec = FixFormat(load(get_installed_path()))
     (read,) = codec.decode(raw)
     assert read.problems
     codec.encode([read])
@@ -80,7 +82,7 @@ def test_any_bytes_are_read(raw: bytes) -> None:
 @few
 @given(st.sampled_from(GOLDEN), st.randoms(use_true_random=False), st.sampled_from(sorted(CHARSETS)))
 def test_any_mutation_is_read(folder: Path, chance: random.Random, charset: str) -> None:
-    codec = FixFormat(load(installed()), charset=charset)
+    codec = FixFormat(load(get_installed_path()), charset=charset)
     raw = bytearray((folder / "message.fix").read_bytes())
     for _ in range(chance.randint(1, 4)):
         at = chance.randrange(len(raw))
@@ -151,7 +153,7 @@ def _tree(chance: random.Random, dictionary: FixDictionary, level: DictionaryLev
 
 def test_data_of_a_wrong_length_is_written_as_it_was_read() -> None:
     """It was read as plain text, which may hold signs that its character set lacks."""
-    codec = FixFormat(load(installed()))
+    codec = FixFormat(load(get_installed_path()))
     data = b"355=\x89^\x82\xcc\x8dl\x01"  # Shift_JIS, part of which is a sign in UTF-8
     (read,) = codec.decode(b"8=FIX.4.4\x019=40\x0135=J\x01347=Shift_JIS\x01354=99\x01" + data + b"10=000\x01")
     assert "355" in [found.field for found in read.objections]

@@ -13,16 +13,16 @@ from hypothesis import strategies as st
 from mapping_scene import GIVEN
 from pydantic import ValidationError
 
-from adapters.format import Decoded
-from adapters.formats.fixed_width.format import FixedWidth
+from adapters.format import NativeMessage
+from adapters.formats.fixed_width.format import FixedWidthFormat
 from adapters.formats.fixed_width.layout import LINE, ROWS, FieldOfRecord, FixedWidthLayout
 from adapters.formats.fixed_width.sections import SectionedFixedWidth
 from adapters.formats.fixed_width.settings import FixedWidthSettings
-from adapters.formats.fixed_width.values import said, written
+from adapters.formats.fixed_width.values import format_field, parse_field
 from adapters.mapping.file import MappingFile, load_mapping
-from adapters.mapping.mapping import read, write
+from adapters.mapping.mapping import read_native, write_native
 from canonical.problems import Rule
-from node.mappings.start import started
+from node.mappings.new_mapping import draft_new_mapping
 
 PAGE = Path(__file__).parent.parent.parent / "docs" / "integrators" / "fixed-width.md"
 
@@ -43,8 +43,8 @@ def layout() -> dict:
 
 
 @pytest.fixture(scope="module")
-def codec(layout: dict) -> FixedWidth:
-    return FixedWidth(FixedWidthLayout.model_validate(layout))
+def codec(layout: dict) -> FixedWidthFormat:
+    return FixedWidthFormat(FixedWidthLayout.model_validate(layout))
 
 
 HEADER = b"H20261120".ljust(60)
@@ -53,7 +53,7 @@ SECOND = b"DA1      72030000100000002845500002848630}".ljust(60)
 TRAILER = b"T0000020000000030000".ljust(60)
 
 
-def test_what_the_page_describes(codec: FixedWidth):
+def test_what_the_page_describes(codec: FixedWidthFormat):
     [message] = codec.decode(b"\r\n".join([HEADER, FIRST, SECOND, TRAILER, b""]))
     assert message.problems == ()
     assert (message.fields["header"], message.fields["ref"]) == ({"day": "20261120"}, "A1")
@@ -65,7 +65,7 @@ def test_what_the_page_describes(codec: FixedWidth):
 
 
 @pytest.mark.parametrize("end", [b"", b"\n", b"\r\n", b"\r"])
-def test_any_line_end_and_none(codec: FixedWidth, end: bytes):
+def test_any_line_end_and_none(codec: FixedWidthFormat, end: bytes):
     records = [HEADER, FIRST, SECOND, TRAILER]
     expected = codec.decode(b"\r\n".join(records))
     assert codec.decode(end.join(records)) == expected
@@ -91,7 +91,7 @@ def test_any_line_end_and_none(codec: FixedWidth, end: bytes):
     ],
 )
 def test_a_file_that_may_lack_records_is_refused_whole(
-    codec: FixedWidth, records: list[bytes], rule: Rule, cause: str
+    codec: FixedWidthFormat, records: list[bytes], rule: Rule, cause: str
 ):
     [message] = codec.decode(b"\n".join(records))
     [problem] = message.problems
@@ -99,7 +99,7 @@ def test_a_file_that_may_lack_records_is_refused_whole(
     assert cause in problem.text
 
 
-def test_a_wrong_field_is_told_with_its_record(codec: FixedWidth):
+def test_a_wrong_field_is_told_with_its_record(codec: FixedWidthFormat):
     raw = b"\n".join([HEADER, FIRST.replace(b"000020000", b"0000200OO"), SECOND, TRAILER])
     [message] = codec.decode(raw.replace(b"0000000030000", b"0000000010000"))
     assert [(one.field, one.value, one.line) for one in message.problems] == [("quantity", "0000200OO", 2)]
@@ -110,7 +110,7 @@ def prices(*cells: str, encoding: str = "cp932") -> list[str]:
     fields = [{"name": "price", "bytes": 8, "kind": "number", "decimals": 2}]
     records = [{"role": "detail", "fields": fields}]
     layout = FixedWidthLayout(name="prices", record_bytes=8, encoding=encoding, records=records)
-    found = FixedWidth(layout).decode("".join(cells).encode(encoding))
+    found = FixedWidthFormat(layout).decode("".join(cells).encode(encoding))
     return [" ".join(each.text for each in one.problems) or one.fields["price"] for one in found]
 
 
@@ -140,13 +140,15 @@ def test_numbers_are_read_back(number: Decimal, kind: str, encoding: str):
     """In every way of writing them, with the point left out."""
     field = FieldOfRecord(name="x", bytes=13, kind=kind, decimals=2)
     text = f"{number:f}".rstrip("0").rstrip(".") if number else "0"
-    raw, holds = written(text, field, encoding)
-    assert (len(raw), holds, said(raw, field, encoding)) == (13, True, text)
+    raw, holds = format_field(text, field, encoding)
+    assert (len(raw), holds, parse_field(raw, field, encoding)) == (13, True, text)
 
 
-def test_what_does_not_fit_is_never_cut(codec: FixedWidth):
+def test_what_does_not_fit_is_never_cut(codec: FixedWidthFormat):
     """Half a number would be another one."""
-    message = Decoded("orders", {"ref": "A1", "code": "72030", "quantity": "1234567890", "price": "1.005"})
+    message = NativeMessage(
+        "orders", {"ref": "A1", "code": "72030", "quantity": "1234567890", "price": "1.005"}
+    )
     assert {loss.field for loss in codec.losses([message])} == {"code", "quantity", "price"}
     detail = codec.encode([message]).split(b"\r\n")[1]
     assert detail.startswith(b"DA1      ****" + b"*" * 18)
@@ -154,10 +156,10 @@ def test_what_does_not_fit_is_never_cut(codec: FixedWidth):
 
 def test_a_cobol_record_of_a_japanese_mainframe():
     """The last layout of the page: EBCDIC, a packed price, and nothing between the records."""
-    codec = FixedWidth(FixedWidthLayout.model_validate(layouts()[2]))
+    codec = FixedWidthFormat(FixedWidthLayout.model_validate(layouts()[2]))
     name = "ﾄﾖﾀ自動車"
     messages = [
-        Decoded("orders", {"ref": ref, "name": name, "quantity": "-1300", "price": "2845.5"})
+        NativeMessage("orders", {"ref": ref, "name": name, "quantity": "-1300", "price": "2845.5"})
         for ref in ("A1", "A2")
     ]
     raw = codec.encode(messages)
@@ -169,8 +171,8 @@ def test_a_cobol_record_of_a_japanese_mainframe():
 @pytest.mark.parametrize("number", ["0", "-1", "-32767", "32767"])
 def test_binary_numbers(number: str):
     field = FieldOfRecord(name="x", bytes=2, kind="binary")
-    assert said(written(number, field, "cp930")[0], field, "cp930") == number
-    assert written("32768", field, "cp930") == (b"\x80\0", False)
+    assert parse_field(format_field(number, field, "cp930")[0], field, "cp930") == number
+    assert format_field("32768", field, "cp930") == (b"\x80\0", False)
 
 
 @pytest.mark.parametrize(
@@ -203,12 +205,12 @@ def families(tmp_path_factory: pytest.TempPathFactory) -> tuple[MappingFile, Sec
 def test_blocks_with_their_funds_behind_them_are_read_and_written(families: tuple):
     """The page's file says two trades; written again, it is the same file, with its counts and totals."""
     mapping, codec = families
-    reads = [read(mapping, (one,), GIVEN) for one in codec.decode(FAMILIES)]
+    reads = [read_native(mapping, (one,), GIVEN) for one in codec.decode(FAMILIES)]
     assert [one.problems for one in reads] == [(), ()]
     messages = [message for one in reads for message in one.messages]
     split = [[(each.account.code, each.quantity) for each in one.allocations] for one in messages]
     assert split == [[("F1", 20_000), ("F2", 10_000)], [("F1", 5_000)]]
-    out = [native for one in messages for native in write(mapping, one, {})]
+    out = [native for one in messages for native in write_native(mapping, one, {})]
     records = codec.encode(out).split(b"\r\n")
     assert [record.rstrip() for record in records] == FAMILIES.split(b"\r\n")
 
@@ -310,13 +312,13 @@ FIELDS = """レコード,項目名,バイト数,属性,説明
 def test_a_first_mapping_for_blocks_with_their_funds(families: tuple, tmp_path: Path):
     """From the client's own list of fields; it reads what the mapping on the page reads."""
     (tmp_path / "new.toml").write_text(
-        started(FAMILIES, "orders", None, FIELDS.encode()).file, encoding="utf-8"
+        draft_new_mapping(FAMILIES, "orders", None, FIELDS.encode()).file, encoding="utf-8"
     )
     new = load_mapping(tmp_path / "new.toml")
     trailer = new.layout["records"][-1]
     assert trailer["counts"] == {"取引件数": "parent", "明細件数": "detail"}
     assert trailer["totals"] == {"数量合計": "数量"}
     mapping, codec = families
-    told = [read(mapping, (one,), GIVEN).messages for one in codec.decode(FAMILIES)]
+    told = [read_native(mapping, (one,), GIVEN).messages for one in codec.decode(FAMILIES)]
     own = FixedWidthSettings().codec(new.message, new.layout)
-    assert [read(new, (one,), GIVEN).messages for one in own.decode(FAMILIES)] == told
+    assert [read_native(new, (one,), GIVEN).messages for one in own.decode(FAMILIES)] == told

@@ -5,11 +5,11 @@ import io
 import pytest
 from mapping_scene import codec, sample
 
-from adapters.formats.delimited.format import Delimited
+from adapters.formats.delimited.format import DelimitedFormat
 from adapters.formats.delimited.layout import DelimitedLayout
 from adapters.formats.fixed_width.settings import FixedWidthSettings
 
-CSV = Delimited(DelimitedLayout(name="orders", columns=("ref", "fund", "quantity"), group_by=("ref",)))
+CSV = DelimitedFormat(DelimitedLayout(name="orders", columns=("ref", "fund", "quantity"), group_by=("ref",)))
 UNSUMMABLE = ["sNaN", "NaN", "Infinity", "1E+9999999", "1E-9999999"]
 
 

@@ -9,7 +9,7 @@ from openpyxl.styles import Font
 
 from adapters.formats.delimited import workbook_sheet
 from adapters.formats.delimited.grid import GridCell, read_grid
-from adapters.formats.delimited.rows import FileRefusedError
+from adapters.formats.delimited.rows import FileRejectedError
 from canonical.problems import Rule
 
 TRADES = [["Side", "Code", "Qty", "Price"], ["Buy", 7203, 100, 2.854]]
@@ -65,7 +65,7 @@ REFUSED = {
 @pytest.mark.parametrize("case", REFUSED)
 def test_an_unreadable_file_is_refused(case: str):
     raw, rule = REFUSED[case]
-    with pytest.raises(FileRefusedError) as refused:
+    with pytest.raises(FileRejectedError) as refused:
         grid_of(raw)
     assert refused.value.problems[0].rule is rule
 
@@ -98,12 +98,12 @@ def test_the_sheet_with_trades_is_read_whole_and_the_others_are_named():
 
 
 def test_trades_in_two_sheets_or_only_in_a_hidden_one_are_refused():
-    with pytest.raises(FileRefusedError) as refused:
+    with pytest.raises(FileRejectedError) as refused:
         grid_of(saved(book_of(Today=TRADES, Yesterday=TRADES)))
     assert "2 sheets have trades" in refused.value.problems[0].text
     book = book_of(Cover=[["Trades"]], Today=TRADES)
     book["Today"].sheet_state = "hidden"
-    with pytest.raises(FileRefusedError) as refused:
+    with pytest.raises(FileRejectedError) as refused:
         grid_of(saved(book))
     assert "is hidden" in refused.value.problems[0].text
 

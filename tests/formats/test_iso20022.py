@@ -8,15 +8,15 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from adapters.format import Decoded, Fields, Format
-from adapters.formats.iso20022.format import Iso20022
+from adapters.format import Fields, Format, NativeMessage
+from adapters.formats.iso20022.format import Iso20022Format
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 
 HERE = Path(__file__).parent.parent
 GOLDEN = sorted((HERE / "golden" / "iso20022").iterdir())
 BROKEN = sorted((HERE / "broken" / "iso20022").glob("*.xml"))
 FUND = (HERE / "golden" / "iso20022" / "fund-1-of-2" / "message.xml").read_bytes()
-CODEC: Format = Iso20022()
+CODEC: Format = Iso20022Format()
 
 
 def named(path: Path) -> str:
@@ -43,7 +43,7 @@ def fund_with(old: str, new: str) -> bytes:
 def test_what_is_written_is_read_back(case: Path, wrapper: str) -> None:
     """Fields written in any wrapper are the same fields again."""
     decoded = CODEC.decode((case / "message.xml").read_bytes())
-    codec = Iso20022(wrapper=wrapper)
+    codec = Iso20022Format(wrapper=wrapper)
     if wrapper == "Xchg" and "AppHdr" not in decoded[0].fields:
         with pytest.raises(ValueError, match="AppHdr"):
             codec.encode(decoded)
@@ -55,7 +55,7 @@ def test_what_is_written_is_read_back(case: Path, wrapper: str) -> None:
 
 def test_bare_document_is_written_alone() -> None:
     """A client without headers gets the Document as the whole file, and one message per file."""
-    bare = Iso20022(wrapper="")
+    bare = Iso20022Format(wrapper="")
     two = CODEC.decode((HERE / "golden/iso20022/funds-in-business-file/message.xml").read_bytes())
     written = bare.encode(two[:1])
     assert b"AppHdr" not in written
@@ -68,7 +68,7 @@ def test_bare_document_is_written_alone() -> None:
 def test_status_advice_is_written_to_the_byte(case: Path) -> None:
     """A result looks in the client's folder exactly as the sample shows it, whatever the order of fields."""
     expected = json.loads((case / "fields.json").read_text(encoding="utf-8"))
-    messages = [Decoded(one["message"], dict(reversed(one["fields"].items()))) for one in expected]
+    messages = [NativeMessage(one["message"], dict(reversed(one["fields"].items()))) for one in expected]
     assert CODEC.encode(messages) == (case / "message.xml").read_bytes()
 
 
@@ -228,7 +228,7 @@ def test_foreign_content_is_kept() -> None:
 def test_fields_a_message_cannot_hold_are_a_mistake(fields: Fields, said: str) -> None:
     """Nothing leaves the house that the receiver would refuse."""
     with pytest.raises(ValueError, match=said):
-        CODEC.encode([Decoded("setr.044.001.04", fields)])
+        CODEC.encode([NativeMessage("setr.044.001.04", fields)])
 
 
 @settings(max_examples=150, deadline=None)

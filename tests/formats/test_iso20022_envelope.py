@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from adapters.formats.iso20022.format import Iso20022
+from adapters.formats.iso20022.format import Iso20022Format
 from canonical.problems import Problem, Rule
 
 GOLDEN = Path(__file__).parent.parent / "golden" / "iso20022"
@@ -16,7 +16,7 @@ REMARK = "消費税は四捨五入で計算（約定 №42）"
 
 def refusal(raw: bytes) -> Problem:
     """The one problem of the one message that nothing could be read of."""
-    [message] = Iso20022().decode(raw)
+    [message] = Iso20022Format().decode(raw)
     [problem] = message.problems
     assert (message.message, message.fields) == ("", {})
     return problem
@@ -46,7 +46,7 @@ def refusal(raw: bytes) -> Problem:
 def test_declared_character_set_is_read(declared: str, codec: str) -> None:
     """Japanese text arrives as it was written, in each character set that clients use."""
     raw = f'<?xml version="1.0" encoding="{declared}"?>{BODY}'.encode(codec)
-    [message] = Iso20022().decode(raw)
+    [message] = Iso20022Format().decode(raw)
     details = message.fields["TradDtls"]
     assert isinstance(details, dict)
     assert details["AddtlTradInstrPrcgInf"] == REMARK
@@ -56,7 +56,7 @@ def test_declared_character_set_is_read(declared: str, codec: str) -> None:
 def test_cp932_text_is_the_same_as_in_other_files() -> None:
     """The wave dash and the yen sign, on which libraries differ, read as in Python and Windows."""
     raw = f'<?xml version="1.0" encoding="Shift_JIS"?>{BODY}'.replace(REMARK, "1～2\\").encode("cp932")
-    [message] = Iso20022().decode(raw)
+    [message] = Iso20022Format().decode(raw)
     details = message.fields["TradDtls"]
     assert isinstance(details, dict)
     assert details["AddtlTradInstrPrcgInf"] == "1～2\\"
@@ -100,7 +100,7 @@ def test_xinclude_is_only_an_unknown_element() -> None:
     include = (
         '<xi:include xmlns:xi="http://www.w3.org/2001/XInclude" href="file:///etc/hostname" parse="text"/>'
     )
-    [message] = Iso20022().decode(FUND.replace(REMARK, include).encode())
+    [message] = Iso20022Format().decode(FUND.replace(REMARK, include).encode())
     assert [problem.rule for problem in message.doubts] == [Rule.UNKNOWN_FIELD]
 
 
@@ -168,14 +168,14 @@ DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>'
 @pytest.mark.parametrize("codec", ["utf-8", "utf-16"])
 def test_messages_are_found_in_any_wrapper_or_none(text: str, count: int, codec: str) -> None:
     """Header and document are read wherever they stand, with what programs leave around them."""
-    decoded = Iso20022().decode(text.encode(codec))
+    decoded = Iso20022Format().decode(text.encode(codec))
     assert [(one.message, one.problems) for one in decoded] == [("setr.027.001.05", ())] * count
 
 
 @pytest.mark.parametrize("version", [1, 2, 3, 4])
 def test_header_of_every_version_is_read(version: int) -> None:
     """A client keeps the header that its system writes."""
-    [message] = Iso20022().decode((HEAD.format(version=version) + DOCUMENT).encode())
+    [message] = Iso20022Format().decode((HEAD.format(version=version) + DOCUMENT).encode())
     header = message.fields["AppHdr"]
     assert isinstance(header, dict)
     assert (header["BizMsgIdr"], message.problems) == (f"H{version}", ())
@@ -183,6 +183,6 @@ def test_header_of_every_version_is_read(version: int) -> None:
 
 def test_lines_are_those_of_the_file() -> None:
     """A problem is told at its line, also where a file has no one root."""
-    [message] = Iso20022().decode(f"\n{DECLARATION}\n\n{PAIR.replace('<Sd>BUYI', '<Sd>BUY')}".encode())
+    [message] = Iso20022Format().decode(f"\n{DECLARATION}\n\n{PAIR.replace('<Sd>BUYI', '<Sd>BUY')}".encode())
     [problem] = message.doubts
     assert problem.line == 4 + DOCUMENT.count("\n", 0, DOCUMENT.index("<Sd>BUYI"))

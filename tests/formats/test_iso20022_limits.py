@@ -11,7 +11,7 @@ from multiprocessing import get_context
 import pytest
 
 from adapters.formats.iso20022.envelope import MESSAGES_MAX
-from adapters.formats.iso20022.format import FAULTS_MAX, Iso20022
+from adapters.formats.iso20022.format import FAULTS_MAX, Iso20022Format
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX
 
 MEMORY_BYTES_MAX = 200_000_000
@@ -39,11 +39,11 @@ HOSTILE = {
 def cost() -> dict[str, tuple[int, str]]:
     """What each file adds to the most memory that the process has had, and the first problem."""
     told: dict[str, tuple[int, str]] = {}
-    Iso20022().decode(f"{START}{END}".encode())
+    Iso20022Format().decode(f"{START}{END}".encode())
     for name, text in HOSTILE.items():
         raw = text.encode()
         before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-        first = Iso20022().decode(raw)[0]
+        first = Iso20022Format().decode(raw)[0]
         added = 1024 * (resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before)
         told[name] = added, next(fault.text for fault in (*first.problems, *first.doubts, *first.objections))
     return told
@@ -67,7 +67,7 @@ def spoilt(count: int, faults: int) -> Iterator[bytes]:
 def test_files_of_nothing_but_faults_are_given_up() -> None:
     """Every message gets its answer, and what stands behind many thousand faults is not looked at."""
     each = PROBLEMS_PER_MESSAGE_MAX + 1
-    decoded = Iso20022().decode(b"".join(spoilt(FAULTS_MAX // each + 2, each)))
+    decoded = Iso20022Format().decode(b"".join(spoilt(FAULTS_MAX // each + 2, each)))
     assert len(decoded) == FAULTS_MAX // each + 2
     assert "100 faults" in decoded[0].problems[0].text
     assert f"behind {FAULTS_MAX} faults" in decoded[-1].problems[0].text
@@ -76,5 +76,5 @@ def test_files_of_nothing_but_faults_are_given_up() -> None:
 @pytest.mark.parametrize("count", [MESSAGES_MAX, MESSAGES_MAX + 1])
 def test_messages_of_a_file_are_limited(count: int) -> None:
     """A file with more messages than are answered is refused as a whole."""
-    decoded = Iso20022().decode(b"".join(spoilt(count, 0)))
+    decoded = Iso20022Format().decode(b"".join(spoilt(count, 0)))
     assert len(decoded) == (count if count == MESSAGES_MAX else 1)

@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 from lxml import etree
 
 from adapters.formats.iso20022.envelope import BUSINESS_FILE
-from adapters.formats.iso20022.format import HEADERS, MESSAGES, Iso20022
+from adapters.formats.iso20022.format import HEADERS, MESSAGES, Iso20022Format
 from adapters.formats.iso20022.tree import NAMESPACE, TREES
 
 ROOT = Path(__file__).parent.parent.parent
@@ -201,7 +201,7 @@ def accepted(top: etree._Element) -> bool:
     raw = etree.tostring(top, encoding="utf-8")
     if etree.QName(top).localname == "AppHdr":
         raw = b"<Messages>" + raw + b"</Messages>"
-    [message] = Iso20022().decode(raw)
+    [message] = Iso20022Format().decode(raw)
     every = (*message.problems, *message.doubts, *message.objections)
     found = [one for one in every if one.text != "no Document: send it"]
     return not found
@@ -243,7 +243,7 @@ def test_messages_get_one_verdict(message: str, official: Path) -> None:
 @given(seed=SEEDS)
 def test_any_sound_message_is_written_as_it_was_read(message: str, seed: int) -> None:
     """Nothing of a message is lost between bytes and fields."""
-    codec = Iso20022()
+    codec = Iso20022Format()
     read = codec.decode(etree.tostring(sound(message, seed), encoding="utf-8"))
     assert codec.decode(codec.encode(read))[0].fields == read[0].fields
 
@@ -259,7 +259,7 @@ def test_tables_are_those_of_the_schemas(official: Path, tmp_path: Path) -> None
 
 def test_business_file_is_one_by_the_schema(official: Path) -> None:
     """What we write as head.002 is head.002."""
-    codec = Iso20022(wrapper="Xchg")
+    codec = Iso20022Format(wrapper="Xchg")
     written = codec.encode(codec.decode(golden("funds-in-business-file")))
     schema(official, BUSINESS_FILE).assertValid(etree.fromstring(written))
 
@@ -274,7 +274,7 @@ def test_official_schema_is_a_second_opinion(official: Path, tmp_path: Path) -> 
     wide = '<xs:element maxOccurs="unbounded" minOccurs="0" name="Refs" type="Linkages76"/>'
     assert wide in narrow
     (tmp_path / "setr.027.001.05.xsd").write_text(narrow.replace(wide, wide.replace("unbounded", "1")))
-    [message] = Iso20022(xsd_dir=tmp_path).decode(golden("fund-1-of-2"))
+    [message] = Iso20022Format(xsd_dir=tmp_path).decode(golden("fund-1-of-2"))
     [problem] = message.doubts
     assert (problem.field, problem.line) == ("Refs[2]", 18)
     assert "official schema" in problem.text
@@ -282,7 +282,7 @@ def test_official_schema_is_a_second_opinion(official: Path, tmp_path: Path) -> 
 
 def test_sound_messages_pass_the_official_schemas(official: Path) -> None:
     """Every sample, ours and theirs, passes with the operator's schemas on."""
-    codec = Iso20022(xsd_dir=official)
+    codec = Iso20022Format(xsd_dir=official)
     for case in samples():
         assert [one.problems for one in codec.decode(golden(case)) if one.problems] == [], case
 
@@ -294,7 +294,7 @@ def samples() -> Iterator[str]:
 def test_directory_without_schemas_is_refused(tmp_path: Path) -> None:
     """A wrong path in the conf is told at start, not taken for a check."""
     with pytest.raises(ValueError, match="no schema such as"):
-        Iso20022(xsd_dir=tmp_path)
+        Iso20022Format(xsd_dir=tmp_path)
     (tmp_path / "setr.027.001.05.xsd").write_text("<not-a-schema/>")
     with pytest.raises(ValueError, match="not a schema"):
-        Iso20022(xsd_dir=tmp_path)
+        Iso20022Format(xsd_dir=tmp_path)

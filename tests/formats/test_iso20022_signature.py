@@ -15,8 +15,8 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from lxml import etree
 
 from adapters.catalog import FORMATS
-from adapters.format import Decoded
-from adapters.formats.iso20022.format import Iso20022
+from adapters.format import NativeMessage
+from adapters.formats.iso20022.format import Iso20022Format
 from canonical.problems import Rule
 
 SPACE = "urn:iso:std:iso:20022:tech:xsd:"
@@ -87,8 +87,8 @@ def signed_whole(name: str = "manager") -> str:
     return file.replace("<Sgntr>", f"<Sgntr>{signature(name, {'': file})}")
 
 
-def decoded(text: str, *names: str) -> tuple[Decoded, ...]:
-    return Iso20022(signed_by=b"".join(map(certificate, names or ("manager",)))).decode(text.encode())
+def decoded(text: str, *names: str) -> tuple[NativeMessage, ...]:
+    return Iso20022Format(signed_by=b"".join(map(certificate, names or ("manager",)))).decode(text.encode())
 
 
 @pytest.mark.parametrize(
@@ -102,7 +102,7 @@ def decoded(text: str, *names: str) -> tuple[Decoded, ...]:
 )
 def test_signed_message_is_read(text: str, count: int) -> None:
     """What the client has signed is read as if it were not."""
-    [plain] = Iso20022().decode((HEADER.replace("<Sgntr></Sgntr>", "") + DOCUMENT).encode())
+    [plain] = Iso20022Format().decode((HEADER.replace("<Sgntr></Sgntr>", "") + DOCUMENT).encode())
     read = decoded(text, "former", "manager")
     assert [(one.fields, one.problems, one.objections) for one in read] == [(plain.fields, (), ())] * count
 

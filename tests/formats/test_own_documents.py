@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from adapters.catalog import FORMATS
-from adapters.format import Decoded, Format
+from adapters.format import Format, NativeMessage
 from canonical.problems import Rule
 
 JSON = '{"trades": [{"ref": "A1", "name": "三菱商事 ﾄﾖﾀ", "net": 56972601, "price": 2845.50}]}'
@@ -22,7 +22,7 @@ def codec(kind: str, **layout: Any) -> Format:
     return FORMATS[kind](kind=kind).codec("trades", {"messages": place} | layout)
 
 
-def fields(read: tuple[Decoded, ...]) -> list[Any]:
+def fields(read: tuple[NativeMessage, ...]) -> list[Any]:
     assert [one.problems for one in read] == [()] * len(read)
     return [one.fields for one in read]
 
@@ -87,7 +87,7 @@ def test_what_goes_out_is_read_back(kind: str, encoding: str):
     """Also characters that the client's character set lacks."""
     said = {"name": '三菱商事 ﾄﾖﾀ café 𠮷 "<&>\\', "note": "two\nlines"}
     own = codec(kind, encoding=encoding)
-    assert fields(own.decode(own.encode([Decoded("trades", {**said})]))) == [said]
+    assert fields(own.decode(own.encode([NativeMessage("trades", {**said})]))) == [said]
 
 
 @pytest.mark.parametrize(
@@ -205,13 +205,13 @@ def test_answers_have_the_shape_that_the_layout_asks_for():
     """The order of a schema, numbers and words without quotation marks, and names where there is nothing."""
     said: Any = {"b": "2.50", "c": "", "a": [{"ok": "true"}, {"ok": ""}], "..": {"day": "1"}}
     shape = {"numbers": ["b", "c"], "booleans": ["a/ok"]}
-    written = codec("json", **shape).encode([Decoded("trades", said)]).decode()
+    written = codec("json", **shape).encode([NativeMessage("trades", said)]).decode()
     assert "".join(written.split()) == (
         '{"day":"1","trades":[{"b":2.50,"c":null,"a":[{"ok":true},{"ok":null}]}]}'
     )
-    line = codec("json", **shape, lines=True).encode([Decoded("trades", {"b": "1"})] * 2)
+    line = codec("json", **shape, lines=True).encode([NativeMessage("trades", {"b": "1"})] * 2)
     assert line == b'{"trades": [{"b": 1}]}\n' * 2
-    written = codec("xml", order=["a", "b"]).encode([Decoded("trades", said)]).decode()
+    written = codec("xml", order=["a", "b"]).encode([NativeMessage("trades", said)]).decode()
     assert "<day>1</day><Trade><a><ok>true</ok></a><a><ok></ok></a><b>2.50</b><c></c></Trade>" in "".join(
         written.split()
     )

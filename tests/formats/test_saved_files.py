@@ -11,18 +11,18 @@ from datetime import datetime
 import openpyxl
 import pytest
 
-from adapters.format import Decoded, Fields
+from adapters.format import Fields, NativeMessage
 from adapters.formats.delimited.layout import LINE, ROWS
 from adapters.formats.delimited.settings import DelimitedSettings
 from adapters.mapping.file import load_mapping
-from node.setup.shipped import shared_folder
+from node.setup.package_data import shared_folder
 
 CLEAN = (shared_folder("conf") / "samples" / "allocations.csv").read_bytes().decode("cp932")
 HEADER, *ROWS_OF_FUNDS = csv.reader(io.StringIO(CLEAN))
 Table = list[list[str]]
 
 
-def read(raw: bytes) -> tuple[Decoded, ...]:
+def read(raw: bytes) -> tuple[NativeMessage, ...]:
     """What the codec of the sample's client reads, but for the lines on which it stands."""
     mapping = load_mapping(shared_folder("mappings") / "delimited" / "allocations.toml")
     found = DelimitedSettings().codec("allocations", mapping.layout).decode(raw)

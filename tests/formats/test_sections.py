@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 
 from adapters import sections
-from adapters.formats.delimited.format import Delimited
+from adapters.formats.delimited.format import DelimitedFormat
 from adapters.formats.delimited.layout import DelimitedLayout
 from adapters.formats.fixed_width import sections as fixed_width_sections
 from adapters.formats.fixed_width.settings import FixedWidthSettings
-from adapters.sections import SectionedFormat, Survey, opened, packed
+from adapters.sections import FileSurvey, SectionedFormat, pack_section, unpack_section
 
 HERE = Path(__file__).parent.parent
 GOLDEN = sorted((HERE / "golden/delimited").glob("*/message.*"))
@@ -28,21 +28,21 @@ def tiny_sections(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sections, "SECTION_BYTES", 500)
 
 
-def codec(**settings: Any) -> Delimited:
+def codec(**settings: Any) -> DelimitedFormat:
     usual = {"name": "trades", "columns": COLUMNS, "group_by": ("参照番号",), "shared": ("売買",)}
-    return Delimited(DelimitedLayout.model_validate({**usual, **settings}))
+    return DelimitedFormat(DelimitedLayout.model_validate({**usual, **settings}))
 
 
 def settings_in(file: Path) -> dict[str, Any]:
     return tomllib.loads(file.read_text("utf-8"))
 
 
-def assert_says_the_same(made: SectionedFormat, raw: bytes) -> Survey:
+def assert_says_the_same(made: SectionedFormat, raw: bytes) -> FileSurvey:
     """Read both ways, where the file can be cut; each message stands in one section, in order."""
     file = io.BytesIO(raw)
     survey, found = made.survey(file), []
     for each in survey.sections:
-        section, body = opened(packed(each, file, DIGEST))
+        section, body = unpack_section(pack_section(each, file, DIGEST))
         assert section is not None
         assert (section.file, section.first) == (DIGEST, len(found))
         found += made.decode_section(section, body)
@@ -71,7 +71,7 @@ def test_odd_files_too(file: Path):
     settings = settings_in(file.parent / "layout.toml") | (settings_in(own) if own.exists() else {}).get(
         "layout", {}
     )
-    assert_says_the_same(Delimited(DelimitedLayout.model_validate(settings)), file.read_bytes())
+    assert_says_the_same(DelimitedFormat(DelimitedLayout.model_validate(settings)), file.read_bytes())
 
 
 def test_rows_that_a_program_counts():
@@ -87,7 +87,7 @@ def test_a_column_with_the_name_of_another():
     twice = "".join(f"{line},{line.split(',')[0]}\n" for line in lines)
     head = ",".join((*COLUMNS, COLUMNS[0]))
     assert assert_says_the_same(codec(), f"{head}\n{twice}".encode()).rows == len(lines)
-    assert codec().survey(io.BytesIO(f"{head}\n{twice}7201,T100,買,1,,7202\n".encode())) == Survey()
+    assert codec().survey(io.BytesIO(f"{head}\n{twice}7201,T100,買,1,,7202\n".encode())) == FileSurvey()
 
 
 def test_what_lines_below_tell_is_checked_in_a_large_file_too():
@@ -95,7 +95,7 @@ def test_what_lines_below_tell_is_checked_in_a_large_file_too():
     whole = f"{','.join(COLUMNS)}\n{ROWS},,,{sum(range(300))},\n全300件,,,,\n"
     assert assert_says_the_same(codec(), whole.encode()).rows == 300
     for wrong in (whole.replace(",,,44850,", ",,,44851,"), whole.replace("全300件", "全301件")):
-        assert codec().survey(io.BytesIO(wrong.encode())) == Survey()
+        assert codec().survey(io.BytesIO(wrong.encode())) == FileSurvey()
         [message] = codec().decode(wrong.encode())
         assert (message.fields, len(message.problems)) == ({}, 1)
 
@@ -194,7 +194,7 @@ def test_fixed_width_that_cannot_be_cut(monkeypatch: pytest.MonkeyPatch):
         "count: Not a number": records("\n").replace("T000300", "T00030x"),
     }
     for raw in causes.values():
-        assert fixed_width().survey(io.BytesIO(raw.encode())) == Survey()
+        assert fixed_width().survey(io.BytesIO(raw.encode())) == FileSurvey()
     monkeypatch.setattr(fixed_width_sections, "WHOLE_BYTES_MAX", 100)
     for words, raw in causes.items():
         [problem] = fixed_width().survey(io.BytesIO(raw.encode())).problems
@@ -217,7 +217,7 @@ def test_what_cannot_be_cut(cause: str):
     """A file that fits into memory is read whole, as ever; for a larger one the client hears the cause."""
     text, words = CAUSES[cause]
     raw = text.encode()
-    assert codec().survey(io.BytesIO(raw)) == Survey()
+    assert codec().survey(io.BytesIO(raw)) == FileSurvey()
     larger = codec()
     whole_max = larger._layout.limits.model_construct(
         bytes_max=100, rows_max=10, columns_max=200, characters_max=4096, _fields_set=set()
@@ -246,12 +246,12 @@ def test_what_only_looks_like_a_section():
     changes = [{"encoding": "rot13"}, {"delimiter": ""}, {"marks": "\\"}, {"places": {}}, {"lead": 99}]
     changes += [{"width": 10**12}, {"needed": [-99]}]
     for known in ({}, {"encoding": "zip"}, *(first.known | change for change in changes)):
-        section, body = opened(packed(first.model_copy(update={"known": known}), file, DIGEST))
+        section, body = unpack_section(pack_section(first.model_copy(update={"known": known}), file, DIGEST))
         assert section is not None
         [told] = made.decode_section(section, body)
         assert told.problems
     assert made.decode_section(first, b"")[0].problems
-    assert opened(b"\0yakujo section\n{}\nrows")[0] is None
+    assert unpack_section(b"\0yakujo section\n{}\nrows")[0] is None
 
 
 def test_a_list_that_has_to_end_with_its_count_may_not_be_cut_off() -> None:

@@ -12,32 +12,32 @@ from hypothesis import assume, example, given, settings
 from hypothesis import strategies as st
 from swift_mt_checker import faults
 
-from adapters.format import Decoded, Fields
-from adapters.formats.swift_mt.format import MESSAGES_MAX, SwiftMt
-from adapters.mapping.paths import first, parse_path
+from adapters.format import Fields, NativeMessage
+from adapters.formats.swift_mt.format import MESSAGES_MAX, SwiftMtFormat
+from adapters.mapping.paths import get_first, parse_path
 from canonical.problems import Problem, Rule
 
 GOLDEN = Path(__file__).parent.parent / "golden" / "swift_mt"
-CODEC = SwiftMt()
+CODEC = SwiftMtFormat()
 FUND = (GOLDEN / "confirmation_of_a_fund" / "message.fin").read_bytes().decode("ascii")
 
 
-def read(text: str | bytes) -> Decoded:
+def read(text: str | bytes) -> NativeMessage:
     """The one message in a text."""
     [message] = CODEC.decode(text if isinstance(text, bytes) else text.encode())
     return message
 
 
-def fund_with(old: str, new: str) -> Decoded:
+def fund_with(old: str, new: str) -> NativeMessage:
     """The sound confirmation with one place in it changed."""
     assert FUND.count(old) == 1, old
     return read(FUND.replace(old, new))
 
 
-def at(message: Decoded, place: str) -> Any:
+def at(message: NativeMessage, place: str) -> Any:
     """What stands at a place as problems name it: entries are counted from 1."""
     path = re.sub(r"\[(\d+)\]", lambda found: f"[{int(found[1]) - 1}]", place)
-    return first(message.fields, parse_path(path))
+    return get_first(message.fields, parse_path(path))
 
 
 def told(problems: tuple[Problem, ...]) -> list[tuple[str, str]]:
@@ -171,7 +171,7 @@ def test_what_is_said_with_two_values_is_doubted(old: str, new: str, place: str,
     assert told(fund_with(old, new).doubts) == [(place, code)]
 
 
-def status(code: str, reason: str) -> Decoded:
+def status(code: str, reason: str) -> NativeMessage:
     text = (GOLDEN / "status_with_reasons" / "message.fin").read_bytes().decode("ascii")
     return read(text.replace("//NMAT", code).replace("NMAT//DDEA", f"{reason}//DDEA"))
 
@@ -367,7 +367,7 @@ def test_whatever_is_written_is_right_and_read_back(
 ) -> None:
     """References and numbers come back as they were, people's text in characters that the network takes."""
     assume(text.strip())
-    raw = CODEC.encode([Decoded("MT515", confirmation(reference, price, net, text, name))])
+    raw = CODEC.encode([NativeMessage("MT515", confirmation(reference, price, net, text, name))])
     assert faults(raw) == []
     message = read(raw)
     assert (message.problems, message.doubts, message.objections) == ((), (), ())
@@ -420,7 +420,7 @@ def test_nothing_is_cut_that_counts(place: str, value: str) -> None:
         inner = inner[0] if isinstance(inner, list) else inner
     inner[name] = value
     with pytest.raises(ValueError, match=holders[-1]):
-        CODEC.encode([Decoded("MT515", fields)])
+        CODEC.encode([NativeMessage("MT515", fields)])
 
 
 def test_message_that_breaks_a_rule_is_not_sent() -> None:
@@ -429,7 +429,7 @@ def test_message_that_breaks_a_rule_is_not_sent() -> None:
     general: Any = fields["GENL"]
     general["23"]["function"] = "CANC"
     with pytest.raises(ValueError, match="E08"):
-        CODEC.encode([Decoded("MT515", fields)])
+        CODEC.encode([NativeMessage("MT515", fields)])
 
 
 def test_long_text_is_cut_with_a_mark() -> None:
@@ -437,7 +437,7 @@ def test_long_text_is_cut_with_a_mark() -> None:
     fields = deepcopy(SOUND)
     details: Any = fields["CONFDET"]
     details["70TPRO"] = {"text": "Ｔｗｏ fills – “average” price: " + "- 約定 é " * 60}
-    message = read(CODEC.encode([Decoded("MT515", fields)]))
+    message = read(CODEC.encode([NativeMessage("MT515", fields)]))
     lines = at(message, "CONFDET/70TPRO/text").split("\n")
     assert lines[0] == "Two fills - 'average' price: - .."
     assert len(lines) == 10
@@ -471,6 +471,6 @@ def test_hostile_files_are_read_in_one_go(piece: str) -> None:
 
 def test_files_over_the_limits_are_refused() -> None:
     """They are told so, and nothing of them counts."""
-    [too_long] = SwiftMt(bytes_max=100).decode(FUND.encode())
+    [too_long] = SwiftMtFormat(bytes_max=100).decode(FUND.encode())
     [too_many] = CODEC.decode(b"{1:}{2:I515}{4:-}" * (MESSAGES_MAX + 1))
     assert [one.problems[0].rule for one in (too_long, too_many)] == [Rule.TOO_LARGE] * 2

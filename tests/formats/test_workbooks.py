@@ -10,9 +10,9 @@ import openpyxl
 import pytest
 from openpyxl.styles import Border, Font, Side
 
-from adapters.format import Decoded
+from adapters.format import NativeMessage
 from adapters.formats.delimited import workbook
-from adapters.formats.delimited.format import Delimited
+from adapters.formats.delimited.format import DelimitedFormat
 from adapters.formats.delimited.layout import ROWS, DelimitedLayout
 
 LAYOUT = DelimitedLayout(
@@ -26,11 +26,11 @@ HEADER = ("ref", "side", "fund", "quantity", "fee")
 TRADES = (("A1", "B", "F1", 100, 5), ("A1", "B", "F2", 200, 6), ("A2", "S", "F1", 300, 7))
 
 
-def read(raw: bytes) -> tuple[Decoded, ...]:
-    return Delimited(LAYOUT).decode(raw)
+def read(raw: bytes) -> tuple[NativeMessage, ...]:
+    return DelimitedFormat(LAYOUT).decode(raw)
 
 
-def rows_in(messages: tuple[Decoded, ...]) -> list[tuple[str, ...]]:
+def rows_in(messages: tuple[NativeMessage, ...]) -> list[tuple[str, ...]]:
     """The rows of all messages, without anything that is wrong."""
     assert [problem.text for message in messages for problem in message.problems] == []
     found = [row for message in messages for row in message.fields[ROWS]]

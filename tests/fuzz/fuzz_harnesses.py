@@ -20,10 +20,10 @@ from mapping_scene import FILES, FIX_VERSIONS, MAPPINGS, TESTS, codec, given_for
 
 from adapters.catalog import FORMATS
 from adapters.errors import YakujoError
-from adapters.format import Decoded, Format
+from adapters.format import Format, NativeMessage
 from adapters.mapping.file import MappingError, MappingFile, load_mapping
-from adapters.mapping.mapping import Read, read
-from adapters.sections import SectionedFormat, opened, packed
+from adapters.mapping.mapping import MappingResult, read_native
+from adapters.sections import SectionedFormat, pack_section, unpack_section
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem
 
 GOLDEN, BROKEN = TESTS / "golden", TESTS / "broken"
@@ -36,10 +36,10 @@ PARTS, ZIPPED = 0, 1  # the workbook variants: XML parts that the harness zips, 
 class Harness:
     """A fuzz target. run: returns what the mappings read. list_seeds: its first inputs."""
 
-    run: Callable[[int, bytes], list[Read]]
+    run: Callable[[int, bytes], list[MappingResult]]
     list_seeds: Callable[[], Iterator[tuple[int, bytes]]]
 
-    def check(self, data: bytes) -> list[Read]:
+    def check(self, data: bytes) -> list[MappingResult]:
         """Run one input, and raise if the product breaks a promise."""
         return self.run(data[0] if data else 0, data[1:])
 
@@ -48,7 +48,7 @@ class Harness:
         return [bytes([variant]) + content for variant, content in self.list_seeds()]
 
 
-def run_fix(variant: int, content: bytes) -> list[Read]:
+def run_fix(variant: int, content: bytes) -> list[MappingResult]:
     """Frame the fields correctly, so that a mutation gets past the checksum."""
     variant %= UNFRAMED + 1
     dialect = "fix44" if variant == UNFRAMED else FIX_DIALECTS[variant]
@@ -70,7 +70,7 @@ def list_fix_seeds() -> Iterator[tuple[int, bytes]]:
             yield variant, b"\x01".join(fields)
 
 
-def run_mt(_: int, content: bytes) -> list[Read]:
+def run_mt(_: int, content: bytes) -> list[MappingResult]:
     """Read a file of MT messages."""
     return read_messages("mt", codec("mt/MT515").decode(content))
 
@@ -80,12 +80,12 @@ def list_mt_seeds() -> Iterator[tuple[int, bytes]]:
     return ((0, file.read_bytes()) for file in sorted(GOLDEN.rglob("*.fin")))
 
 
-def run_rows(kind: str, variant: int, content: bytes) -> list[Read]:
+def run_rows(kind: str, variant: int, content: bytes) -> list[MappingResult]:
     """Read a delimited or fixed-width file whole, and then in sections as a folder link does."""
     codecs = load_codecs(kind)
     reader = codecs[variant % len(codecs)]
     assert isinstance(reader, SectionedFormat)
-    section, body = opened(content)
+    section, body = unpack_section(content)
     found = read_messages(kind, reader.decode_section(section, body) if section else reader.decode(content))
     survey = reader.survey(io.BytesIO(content))
     check_problems(survey.problems)
@@ -106,7 +106,7 @@ def list_row_seeds(kind: str) -> Iterator[tuple[int, bytes]]:
         reader = load_codecs(kind)[variant]
         assert isinstance(reader, SectionedFormat)
         for section in reader.survey(io.BytesIO(raw)).sections:
-            yield variant, packed(section, io.BytesIO(raw), "c" * 64)
+            yield variant, pack_section(section, io.BytesIO(raw), "c" * 64)
 
 
 def list_layouts(kind: str) -> list[Path]:
@@ -122,7 +122,7 @@ def load_codecs(kind: str) -> list[Format]:
     return [codec(f"{kind}/allocations"), *(settings.codec("other", layout) for layout in layouts)]
 
 
-def run_workbook(variant: int, content: bytes) -> list[Read]:
+def run_workbook(variant: int, content: bytes) -> list[MappingResult]:
     """Read a workbook, usually from mutated XML parts in a sound zip file."""
     raw = pack_workbook(content) if variant % 2 == PARTS else content
     return read_messages("delimited", codec("delimited/allocations").decode(raw))
@@ -137,7 +137,7 @@ def list_workbook_seeds() -> Iterator[tuple[int, bytes]]:
     yield ZIPPED, pack_workbook(flatten_workbook(raw), zipfile.ZIP_STORED)
 
 
-def run_mapping(_: int, content: bytes) -> list[Read]:
+def run_mapping(_: int, content: bytes) -> list[MappingResult]:
     """Load a mapping file. If it is accepted, read a golden message with it."""
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "mapping.toml")
@@ -177,7 +177,7 @@ def load_samples() -> dict[tuple[str, str], tuple[str, bytes]]:
     return samples
 
 
-def read_messages(dialect: str, messages: Sequence[Decoded]) -> list[Read]:
+def read_messages(dialect: str, messages: Sequence[NativeMessage]) -> list[MappingResult]:
     """Check what a codec returned, and read it with each shipped mapping for its type."""
     assert messages, "neither messages nor problems"
     for decoded in messages:
@@ -198,12 +198,12 @@ def list_readers(dialect: str) -> list[str]:
     return [name for name in names if mapping(name).says]
 
 
-def read_with(rules: MappingFile, name: str, messages: Sequence[Decoded]) -> list[Read]:
+def read_with(rules: MappingFile, name: str, messages: Sequence[NativeMessage]) -> list[MappingResult]:
     """Read each message alone, and all together where the mapping joins parts."""
     groups = [[decoded] for decoded in messages]
     if rules.parts is not None and len(messages) > 1:
         groups.append(list(messages))
-    found = [read(rules, group, given_for(name)) for group in groups]
+    found = [read_native(rules, group, given_for(name)) for group in groups]
     for result in found:
         assert result.messages or result.problems or rules.otherwise_silent, "neither messages nor problems"
         assert not (result.messages and result.problems), "both messages and problems"

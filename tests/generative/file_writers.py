@@ -6,9 +6,9 @@ None of them has a price in percent: a bond's price is that of one unit of its f
 import json
 from decimal import Decimal
 
-from founding import BROKER as BROKER_LEI
-from founding import INVESTOR as MANAGER_LEI
 from generated_trades import BROKER, MANAGER
+from network_setup import BROKER as BROKER_LEI
+from network_setup import INVESTOR as MANAGER_LEI
 from party_messages import AGENTS, BICS, BROKER_CODE, DEPOSITORY, TRADE_DATE, element, text
 
 ACTIONS = {"new": "new", "correct": "replace", "cancel": "cancel", "accept": "consent", "refuse": "refuse"}

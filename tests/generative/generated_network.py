@@ -11,26 +11,26 @@ from random import Random
 
 import file_writers
 import fix_writers
-import founding
+import network_setup
 import swift_writers
-from beside import seen
 from generated_trades import AMOUNTS, BROKER, COMMISSION_RATE, MANAGER, UNSUPPORTED
 from memory_ledger import MemoryLedger
-from page_people import person
+from page_users import person
 from page_views import AT, viewing
 from party_messages import Party
 from pydantic import BaseModel
 from scene import DAY, PACE, Node, Scene, running, until
+from store_reader import seen
 from virtual_time import VirtualLoop, VirtualStore
 
-from node.overview.telling import today, why
-from node.overview.today import Words
+from node.overview.day_summary import explain_trade, summarize_day
+from node.overview.models import Words
 from node.setup.settings import ClientSettings
 from node.trade_index.index import TradeIndex
 
 CONF = Path(__file__).parents[2] / "conf" / "clients"
-LEIS = {BROKER: founding.BROKER, MANAGER: founding.INVESTOR}
-SERVED = {"sp1": (founding.BROKER, founding.INVESTOR, founding.RIVAL)}
+LEIS = {BROKER: network_setup.BROKER, MANAGER: network_setup.INVESTOR}
+SERVED = {"sp1": (network_setup.BROKER, network_setup.INVESTOR, network_setup.RIVAL)}
 TRADES_MAX = 45  # on one network, each in a security of its own; then a new network starts
 
 TOLERANCE = {"code": "MNMX", "below": 1, "above": 1, "holds": "broker"}
@@ -99,7 +99,10 @@ class Network:
         self._runner, self._stack = asyncio.Runner(loop_factory=VirtualLoop), AsyncExitStack()
         clients = tuple(each for role in LEIS for each in _clients_of(role, lists_bonds=self.lists_bonds))
         self._node = Node("sp1", folder, MemoryLedger(), clients, _founded(rules))
-        self._node.keys, self._node.pace = founding.keys_of("sp1", SERVED["sp1"]), replace(PACE, look=0.1)
+        self._node.keys, self._node.pace = (
+            network_setup.keys_of("sp1", SERVED["sp1"]),
+            replace(PACE, look=0.1),
+        )
         self._node.make_store = partial(VirtualStore, chance=Random(0))
         self._scene = Scene(self._node.ledger, {"sp1": self._node})
         self._runner.run(self._stack.enter_async_context(running(self._scene)))
@@ -134,15 +137,15 @@ class Network:
         return [row for query in queries for row in self._node.watching.execute(query).fetchall()]
 
     def check_why(self, reference):
-        """Check that `why` explains the trade to both sides in both languages."""
+        """Check that `explain_trade` explains the trade to both sides in both languages."""
         with seen(self._node) as view:
             for lei in LEIS.values():
-                _check_words(why(view, lei, reference, AT))
+                _check_words(explain_trade(view, lei, reference, AT))
 
     def check_overview(self, role, reference):
-        """Check that `today` and the trade's page come out in both languages for one side."""
+        """Check that `summarize_day` and the trade's page come out in both languages for one side."""
         with seen(self._node) as view, TradeIndex(self._node.folder) as index:
-            _check_words(today(view, index, LEIS[role], DAY, AT, seconds_max=60))
+            _check_words(summarize_day(view, index, LEIS[role], DAY, AT, seconds_max=60))
         for language in ("en", "ja"):
             page = self._page.reply(f"/trades/{reference}", person("sato", LEIS[role]), language)
             assert self._runner.run(page).status == 200
@@ -170,7 +173,7 @@ def security(number, *, is_bond):
 def _founded(rules):
     listed = (security(n, is_bond=is_bond) for n in range(1, TRADES_MAX + 1) for is_bond in (False, True))
     securities = [{"isin": isin} | ({"japan_code": code} if code else {}) for isin, code in listed]
-    return founding.founded(
+    return network_setup.founded(
         SERVED, "matching/4", ("F3",), {"securities": securities, "replicas": 1}, **RULES[rules]
     )
 
@@ -185,7 +188,7 @@ def _clients_of(role, *, lists_bonds):
         if owner == role:
             files[name] = _example("custodian") | {"funds": [fund]} | (iso if standard == "iso" else {})
             files[name]["securities"] = {"face_amount": ["JP1"] if lists_bonds else []}
-    link = founding.client("broker").link
+    link = network_setup.client("broker").link
     return tuple(
         ClientSettings.model_validate(file | {"name": name, "institution": LEIS[role], "link": link})
         for name, file in files.items()

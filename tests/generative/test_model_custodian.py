@@ -24,7 +24,7 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 from messages import fix, report
-from native_words import broker_cancellation, response, split
+from native_messages import broker_cancellation, response, split
 from page_views import viewing
 from scene import running
 from test_instructing import status

@@ -7,27 +7,27 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from acts import admit, revoke
-from founding import BROKER, identity_of, network
+from governance_acts import admit, revoke
+from network_setup import BROKER, identity_of, network
 
 from node.governance.act_submission import (
-    ActPointlessError,
+    ActOutcome,
+    IneffectiveActError,
     NoMemberError,
-    Submitted,
+    combine_outcomes,
+    describe_list_outcome,
     submit_act,
     submit_acts,
     submit_entries,
-    summary,
-    together,
 )
-from node.governance.statements import new_identity
+from node.governance.statements import sign_identity_change
 from node.ledger.entry import ActEntry, RetireEntry, decode_entry
 from node.network.act import AdmitMember, RemoveMember, encode_act
 from node.setup.cards import SetupError
-from node.setup.data_folder import alone
+from node.setup.data_folder import lock_data_folder
 from node.setup.node_folder import write_toml
 from node.setup.settings import ExternalLedger, NodeSettings
-from node.store.seal import seal_of
+from node.store.seal import seal_path
 from node.store.store import STORE_FILE, StoreError, close_store, open_store
 
 NOTHING = RetireEntry(bytes(32))
@@ -49,7 +49,7 @@ def settings(tmp_path: Path) -> NodeSettings:
 def running(settings: NodeSettings) -> Iterator[sqlite3.Connection]:
     """The store of a node that runs."""
     path = settings.data_folder / STORE_FILE
-    with alone(settings.data_folder):
+    with lock_data_folder(settings.data_folder):
         connection = open_store(path)
         yield connection
         close_store(connection, path)
@@ -69,7 +69,7 @@ def test_a_node_that_does_not_run_finds_it_later(settings: NodeSettings):
         assert (told.position, told.in_effect, told.fault) == (None, False, None)
     assert outbox(settings) == [ActEntry(encode_act(admit("sp4", 1)))]
     path = settings.data_folder / STORE_FILE
-    assert seal_of(path).exists()
+    assert seal_path(path).exists()
     close_store(open_store(path), path)
 
 
@@ -84,7 +84,7 @@ def test_what_would_not_count_is_not_queued(settings: NodeSettings, running: sql
     """As far as the node knows: here it has voted so before."""
     act = encode_act(RemoveMember(sp="sp3")).decode()
     running.execute("INSERT INTO act VALUES (0, 'sp1', '2026-11-20', ?, 0, NULL)", (act,))
-    with pytest.raises(ActPointlessError, match="it would have no effect: sp1 has said so already"):
+    with pytest.raises(IneffectiveActError, match="it would have no effect: sp1 has said so already"):
         submit_act(settings, RemoveMember(sp="sp3"), wait_seconds=0)
     assert outbox(settings) == []
 
@@ -97,35 +97,35 @@ def test_a_former_member_is_told_how_to_come_back(settings: NodeSettings, runnin
         running.execute(
             "INSERT INTO act VALUES (?, ?, '2026-11-20', ?, ?, NULL)", (position, sp, act, position)
         )
-    with pytest.raises(ActPointlessError, match="Let sp3 make a new one with `yakujo keys renew`"):
+    with pytest.raises(IneffectiveActError, match="Let sp3 make a new one with `yakujo keys renew`"):
         submit_act(settings, AdmitMember(member=former), wait_seconds=0)
     assert outbox(settings) == []
 
 
 def test_a_member_with_another_key_is_told_how_to_replace_it(settings: NodeSettings):
-    with pytest.raises(ActPointlessError, match=r"sp3 is already a member.*`yakujo replace-key`"):
+    with pytest.raises(IneffectiveActError, match=r"sp3 is already a member.*`yakujo replace-key`"):
         submit_act(settings, admit("sp3", 1), wait_seconds=0)
 
 
 def test_a_statement_that_does_not_count_is_told_what_to_sign(settings: NodeSettings):
     """The number and the identity that count may have changed since it was signed."""
-    with pytest.raises(ActPointlessError, match=r"sign it again with --number 1$"):
+    with pytest.raises(IneffectiveActError, match=r"sign it again with --number 1$"):
         submit_act(settings, revoke(BROKER, "sp1", 2), wait_seconds=0)
     altered = revoke(BROKER, "sp1", 1).model_copy(update={"sp": "sp2"})
-    with pytest.raises(ActPointlessError, match=r"the identity that `yakujo members` shows$"):
+    with pytest.raises(IneffectiveActError, match=r"the identity that `yakujo members` shows$"):
         submit_act(settings, altered, wait_seconds=0)
 
 
 def test_an_identity_is_not_replaced_by_itself():
     own = identity_of(BROKER)
     with pytest.raises(SetupError, match="make a new one with `yakujo identity`"):
-        new_identity(own, own, network(), 1)
+        sign_identity_change(own, own, network(), 1)
 
 
 def test_a_store_that_is_being_closed_is_left_alone(settings: NodeSettings):
     """Its seal says that it is whole; whoever wrote now would make it look damaged."""
     path = settings.data_folder / STORE_FILE
-    with alone(settings.data_folder), pytest.raises(StoreError, match="try again in a moment"):
+    with lock_data_folder(settings.data_folder), pytest.raises(StoreError, match="try again in a moment"):
         submit_act(settings, admit("sp4", 1), wait_seconds=0)
     assert outbox(settings) == []
     close_store(open_store(path), path)
@@ -147,30 +147,32 @@ def test_a_node_that_never_ran_has_no_outbox(settings: NodeSettings):
     assert not (settings.data_folder / STORE_FILE).exists()
 
 
-def part(position: int | None, **fields: Any) -> Submitted:
-    return Submitted(act="list JP3435000009", position=position, **fields)
+def part(position: int | None, **fields: Any) -> ActOutcome:
+    return ActOutcome(act="list JP3435000009", position=position, **fields)
 
 
 def test_of_a_list_in_parts_it_is_told_what_is_left_to_do():
     waits = {"proposal": "ab" * 32, "voted": ("sp1",), "needed": 3}
-    pending = together([part(4, **waits), part(5, **waits)])
+    pending = combine_outcomes([part(4, **waits), part(5, **waits)])
     assert (pending.position, pending.in_effect, pending.needed, len(pending.parts)) == (5, False, 3, 2)
-    assert summary(pending) == (
+    assert describe_list_outcome(pending) == (
         "the list has 2 parts, entries 4 to 5; so far from sp1, each needs 2 more votes. Other members"
         " propose the same list, or approve each part by its id in `yakujo decisions`"
     )
-    assert "entries 4 to 5, in effect" in summary(
-        together([part(4, in_effect=True), part(5, in_effect=True)])
+    assert "entries 4 to 5, in effect" in describe_list_outcome(
+        combine_outcomes([part(4, in_effect=True), part(5, in_effect=True)])
     )
-    assert "they wait in the outbox" in summary(together([part(4, in_effect=True), part(None)]))
-    failed = together([part(4, fault="no"), part(5, in_effect=True)])
+    assert "they wait in the outbox" in describe_list_outcome(
+        combine_outcomes([part(4, in_effect=True), part(None)])
+    )
+    failed = combine_outcomes([part(4, fault="no"), part(5, in_effect=True)])
     assert (failed.in_effect, failed.fault) == (False, "no")
-    assert summary(failed) == "list JP3435000009: entry 4, without effect: no"
+    assert describe_list_outcome(failed) == "list JP3435000009: entry 4, without effect: no"
 
 
 def test_of_several_acts_all_are_submitted_or_none(settings: NodeSettings):
     acts = [revoke(BROKER, "sp1", 1), revoke(BROKER, "sp1", 2)]
-    with pytest.raises(ActPointlessError):
+    with pytest.raises(IneffectiveActError):
         submit_acts(settings, acts, wait_seconds=0)
     assert outbox(settings) == []
     both = [admit("sp4", 1), admit("sp5", 2)]

@@ -9,8 +9,8 @@ import pytest
 from running_node import Daemon, as_data, free_ports, until, yakujo
 from stdnum import isin
 
-from node.network.loading import load_network
-from node.sealing.document import Opening
+from node.network.loader import load_network
+from node.sealing.document import DocumentDisclosure
 
 CONF = Path(__file__).parent.parent.parent / "conf"
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
@@ -158,7 +158,7 @@ def proven(node: Daemon, decision: str, folder: Path) -> None:
     for proof in made:
         shown = said("verify", proof, "--network", node.folder / "network.toml", "--disclosure", opened)
         assert "provisional_after_seconds" in shown
-    own = Opening.from_bytes(opened.read_bytes())
+    own = DocumentDisclosure.from_bytes(opened.read_bytes())
     opened.write_bytes(own.model_copy(update={"key": "ab" * 32}).to_bytes())
     told = yakujo("verify", made[0], "--network", node.folder / "network.toml", "--disclosure", opened)
     assert (told.returncode, "not the one that the proven act names" in told.stdout) == (1, True)
@@ -197,7 +197,9 @@ def test_master_data_and_corrections(node: Daemon, tmp_path: Path):
     opened = tmp_path / "opened.json"
     said("document", pending["id"], node.folder, "--opening", opened)
     network = load_network(node.folder / "network.toml").id
-    assert Opening.from_bytes(opened.read_bytes()).document(network).id.hex() == pending["document"]
+    assert (
+        DocumentDisclosure.from_bytes(opened.read_bytes()).document(network).id.hex() == pending["document"]
+    )
     [listed] = [one for one in decided(node) if one["act"] == "list JP3496400007"]
     assert "in the open" in refused("document", listed["id"], node.folder)
     months = tmp_path / "calendar.toml"

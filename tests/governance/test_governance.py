@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from audits import audited, own
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from forging import (
+from forged_blocks import (
     NOTHING,
     OTHER_KEY,
     act,
@@ -20,13 +20,13 @@ from forging import (
     say,
     stated,
 )
-from founding import BROKER, INVESTOR, identity_of, keys_of, lei, network
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, identity_of, keys_of, lei, network
 from scene import FROM_ACTS, Node, Scene, in_folder, outcomes, running
 
-from node.keys.identity import Identity
-from node.keys.node_keys import signing_text
+from node.keys.identity import InstitutionIdentity
+from node.keys.node_keys import format_signing_key
 from node.ledger.block import BlockFault
 from node.ledger.checkpoint import Checkpoint, network_origin, sign_checkpoint
 from node.ledger.entry import ActEntry, CheckpointEntry
@@ -123,7 +123,7 @@ async def test_the_network_goes_on_without_a_member(scene: Scene):
 
 async def test_a_member_may_come_later(scene: Scene):
     """Its blocks count from the entry after the vote that made the majority."""
-    card = Member(sp="sp4", signing_key=signing_text(NEW_KEY.public_key()))
+    card = Member(sp="sp4", signing_key=format_signing_key(NEW_KEY.public_key()))
     async with running(scene):
         early, good = forged("sp4", 1, NOTHING, key=NEW_KEY, time=1), forged("sp4", 1, NOTHING, key=NEW_KEY)
         await applied(scene, early)
@@ -138,7 +138,7 @@ async def test_a_member_may_come_later(scene: Scene):
 
 async def test_a_member_may_change_its_key(without_sp2: Scene):
     """From there on the old key counts no more, at all nodes alike."""
-    new = ReplaceMemberKey(sp="sp2", signing_key=signing_text(NEW_KEY.public_key()))
+    new = ReplaceMemberKey(sp="sp2", signing_key=format_signing_key(NEW_KEY.public_key()))
     scene = without_sp2
     async with running(scene):
         for node in (scene.sp1, scene.sp3):
@@ -156,7 +156,7 @@ async def test_a_member_may_change_its_key(without_sp2: Scene):
     assert found.findings == ()
 
 
-REPLACED = Identity(INVESTOR, OTHER_KEY)
+REPLACED = InstitutionIdentity(INVESTOR, OTHER_KEY)
 STATEMENTS: Mapping[str, tuple[ActEntry, str]] = {
     "by somebody else": (
         stated(Revoke(institution=INVESTOR, number=1, sp="sp2"), identity_of(BROKER)),

@@ -3,15 +3,15 @@
 from pathlib import Path
 
 import pytest
-from founding import INVESTOR, identity_of, network
+from network_setup import INVESTOR, identity_of, network
 from openpyxl import Workbook
 from stdnum import isin
 
-from node.governance.master_files import common_changes, own_changes
+from node.governance.code_validation import plan_faults
+from node.governance.master_files import load_member_votes, load_own_changes
 from node.governance.statements import read_statements, write_statements
-from node.governance.typed_codes import plan_faults
-from node.network.act import ACT_BYTES_MAX, ListSecurities, StateFunds, encode_act
-from node.network.network_file import Security, changed
+from node.network.act import ACT_BYTES_MAX, DeclareFunds, ListSecurities, encode_act
+from node.network.network_file import Security, copy_network
 from node.setup.cards import SetupError
 
 
@@ -19,8 +19,8 @@ from node.setup.cards import SetupError
 def test_one_fund_stands_below_either_head(tmp_path: Path, head: str):
     path = tmp_path / "funds.toml"
     path.write_text(f'{head}\naccount = {{ code = "NEW-1" }}\n')
-    [act] = own_changes(path, identity_of(INVESTOR), network(), 1)
-    assert isinstance(act, StateFunds)
+    [act] = load_own_changes(path, identity_of(INVESTOR), network(), 1)
+    assert isinstance(act, DeclareFunds)
     assert [(fund.investor, fund.account.code) for fund in act.funds] == [(INVESTOR, "NEW-1")]
 
 
@@ -28,7 +28,7 @@ def test_funds_that_are_only_named_are_refused_with_the_reason(tmp_path: Path):
     path = tmp_path / "funds.toml"
     path.write_text('funds = ["NEW-1"]\n')
     with pytest.raises(SetupError, match="funds"):
-        own_changes(path, identity_of(INVESTOR), network(), 1)
+        load_own_changes(path, identity_of(INVESTOR), network(), 1)
 
 
 ROUNDED = "is what a spreadsheet has made of a longer code"
@@ -53,7 +53,7 @@ def test_what_nobody_can_mean_is_refused_before_it_is_signed(tmp_path: Path, tex
     path = tmp_path / "funds.toml"
     path.write_text(text)
     with pytest.raises(SetupError, match=WRONG_FUNDS[text]):
-        own_changes(path, identity_of(INVESTOR), network(), 1)
+        load_own_changes(path, identity_of(INVESTOR), network(), 1)
 
 
 SONY = '[[securities]]\nisin = "JP3435000009"\n'
@@ -71,23 +71,23 @@ def test_members_are_asked_for_no_code_that_is_none(tmp_path: Path, text: str):
     path = tmp_path / "securities.toml"
     path.write_text(text)
     with pytest.raises(SetupError, match=WRONG_SECURITIES[text]) as caught:
-        common_changes(path)
+        load_member_votes(path)
     assert "\n" not in str(caught.value)
 
 
 def test_a_plan_is_asked_for_the_same():
     assert list(plan_faults(network())) == []
     vendors = Security(isin="JP3435000009", japan_code="6758.T")
-    assert list(plan_faults(changed(network(), securities=(vendors,)))) == []
+    assert list(plan_faults(copy_network(network(), securities=(vendors,)))) == []
     strange = vendors.model_copy(update={"japan_code": "Sony"})
-    [told] = plan_faults(changed(network(), securities=(strange,)))
+    [told] = plan_faults(copy_network(network(), securities=(strange,)))
     assert told.startswith("securities[1].japan_code: Sony is not a Japanese security code: write one such")
 
 
 def test_a_code_as_vendors_write_it_is_taken_as_messages_have_it(tmp_path: Path):
     path = tmp_path / "securities.toml"
     path.write_text(f'{SONY}japan_code = "6758.T"')
-    [act] = common_changes(path)
+    [act] = load_member_votes(path)
     assert isinstance(act, ListSecurities)
     assert [one.japan_code for one in act.securities] == ["6758"]
 
@@ -100,8 +100,8 @@ def test_funds_and_securities_come_as_people_save_their_lists(tmp_path: Path):
             "cp932"
         )
     )
-    [act] = own_changes(funds, identity_of(INVESTOR), network(), 1)
-    assert isinstance(act, StateFunds)
+    [act] = load_own_changes(funds, identity_of(INVESTOR), network(), 1)
+    assert isinstance(act, DeclareFunds)
     said = [(one.account.code, [(a.scheme, a.code) for a in one.aliases]) for one in act.funds]
     assert said == [
         ("0012", [("proprietary", "X1"), ("proprietary", "X2"), ("jasdec", "12345678")]),
@@ -109,7 +109,7 @@ def test_funds_and_securities_come_as_people_save_their_lists(tmp_path: Path):
     ]
     securities = tmp_path / "securities.txt"
     securities.write_text("isin\tjapan_code\tname\nJP3435000009\t6,758\tSony\nJP3902900004\t\t\n")
-    [act] = common_changes(securities)
+    [act] = load_member_votes(securities)
     assert isinstance(act, ListSecurities)
     assert [(one.isin, one.japan_code) for one in act.securities] == [
         ("JP3435000009", "6758"),
@@ -123,7 +123,7 @@ def test_securities_come_as_a_workbook(tmp_path: Path):
     for row in (["銘柄一覧"], [], ["ISIN", "japan_code"], ["JP3435000009", 6758]):
         book.active.append(row)
     book.save(tmp_path / "securities.xlsx")
-    [act] = common_changes(tmp_path / "securities.xlsx")
+    [act] = load_member_votes(tmp_path / "securities.xlsx")
     assert isinstance(act, ListSecurities)
     assert [(one.isin, one.japan_code) for one in act.securities] == [("JP3435000009", "6758")]
 
@@ -146,7 +146,7 @@ def test_a_wrong_list_is_refused_at_its_line(tmp_path: Path, text: str):
     path = tmp_path / "securities.csv"
     path.write_text(text)
     with pytest.raises(SetupError, match=WRONG_LISTS[text]):
-        common_changes(path)
+        load_member_votes(path)
 
 
 def test_a_long_list_of_funds_takes_several_statements(tmp_path: Path):
@@ -154,7 +154,7 @@ def test_a_long_list_of_funds_takes_several_statements(tmp_path: Path):
     path, codes = tmp_path / "funds.csv", [f"A-FUND-WITH-A-LONG-CODE-{number:04}" for number in range(1_500)]
     path.write_text("account\n" + "".join(f"{code}\n" for code in codes))
     who = identity_of(INVESTOR)
-    said = own_changes(path, who, network(), 7)
+    said = load_own_changes(path, who, network(), 7)
     assert [one.number for one in said] == list(range(7, 7 + len(said)))
     assert [fund.account.code for one in said for fund in one.funds] == codes
     statements = tmp_path / "funds.json"
@@ -166,7 +166,7 @@ def test_accounts_are_closed_before_others_take_over_their_codes(tmp_path: Path)
     path = tmp_path / "funds.toml"
     new = "".join(f'[[funds]]\naccount = {{ code = "NEW-{number}" }}\n' for number in range(300))
     path.write_text('closed = [{ code = "F8" }]\n' + new + 'aliases = [{ code = "F8", scheme = "jasdec" }]\n')
-    first, *later = own_changes(path, identity_of(INVESTOR), network(), 1)
+    first, *later = load_own_changes(path, identity_of(INVESTOR), network(), 1)
     assert [account.code for account in first.closed] == ["F8"]
     assert later
     assert not any(one.closed for one in later)
@@ -178,7 +178,7 @@ def test_all_who_have_the_same_long_list_vote_for_the_same(tmp_path: Path):
     (tmp_path / "list.csv").write_text("isin,name\n" + "".join(f"{one},Company {one}\n" for one in listed))
     tables = (f'[[securities]]\nisin = "{one}"\nname = "Company {one}"\n' for one in listed)
     (tmp_path / "list.toml").write_text("".join(tables))
-    votes, others = (common_changes(tmp_path / f"list.{ending}") for ending in ("csv", "toml"))
+    votes, others = (load_member_votes(tmp_path / f"list.{ending}") for ending in ("csv", "toml"))
     assert votes == others
     assert [one.isin for vote in votes for one in vote.securities] == listed
     assert all(len(encode_act(vote)) <= ACT_BYTES_MAX for vote in votes)
@@ -188,11 +188,11 @@ def test_of_a_long_list_only_what_is_new_is_voted_on(tmp_path: Path):
     """Operators propose the exchange's whole list each month."""
     path = tmp_path / "list.csv"
     path.write_text("isin\n" + "".join(f"{valid_isin(f'JP3{number:08}')}\n" for number in range(900)))
-    every = [security for vote in common_changes(path) for security in vote.securities]
-    [vote] = common_changes(path, known=every[:-2])
+    every = [security for vote in load_member_votes(path) for security in vote.securities]
+    [vote] = load_member_votes(path, known=every[:-2])
     assert list(vote.securities) == every[-2:]
     with pytest.raises(SetupError, match="lists all 900 securities as they are here"):
-        common_changes(path, known=every)
+        load_member_votes(path, known=every)
 
 
 def valid_isin(body: str) -> str:

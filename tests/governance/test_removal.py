@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 import typer
-from founding import SERVED, founded
+from network_setup import SERVED, founded
 
-from node.commands.told import submit_and_tell
+from node.commands.governance_submit import submit_and_exit
 from node.network.act import RemoveMember
 from node.setup.node_folder import write_toml
 from node.setup.settings import ExternalLedger, NodeSettings
@@ -48,7 +48,7 @@ def votes(settings: NodeSettings) -> int:
 
 def remove(settings: NodeSettings, sp: str) -> None:
     with pytest.raises(typer.Exit):
-        submit_and_tell(settings, RemoveMember(sp=sp), 0, as_json=True)
+        submit_and_exit(settings, RemoveMember(sp=sp), 0, as_json=True)
 
 
 @pytest.mark.parametrize(("answer", "count"), [("n\n", 0), ("\n", 0), ("y\n", 1)])
@@ -59,7 +59,7 @@ def test_a_vote_against_oneself_is_asked_about(
     settings = node(tmp_path, 3)
     monkeypatch.setattr("sys.stdin", Typed(answer))
     with pytest.raises((typer.Exit, typer.Abort)):
-        submit_and_tell(settings, RemoveMember(sp="sp1"), 0, as_json=False)
+        submit_and_exit(settings, RemoveMember(sp="sp1"), 0, as_json=False)
     assert votes(settings) == count
 
 

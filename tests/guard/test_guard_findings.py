@@ -4,10 +4,17 @@ from typing import Any
 
 import pytest
 
-from node.guard.look import Look
-from node.guard.peers import Others, obstacle, others_in
-from node.guard.state import Duration
-from node.nats.health import Copy, copy_in, damage, illness, is_off, names_corruption
+from node.guard.peers import PeerServers, find_resync_obstacle, parse_peers
+from node.guard.server_snapshot import ServerSnapshot
+from node.guard.state import ProblemTimer
+from node.nats.health import (
+    StreamCopy,
+    find_copy_damage,
+    find_health_error,
+    find_stream_copy,
+    is_jetstream_off,
+    mentions_corruption,
+)
 from node.nats.monitoring import peer_id
 
 
@@ -18,9 +25,9 @@ def _jsz(**state: Any) -> dict[str, Any]:
 
 
 def test_a_copy_is_found_among_accounts_and_streams():
-    assert copy_in(_jsz(), "LEDGER") == Copy(10, 1, 10, leader="sp2", config={"a": 1})
-    assert copy_in(_jsz(), "OTHER") is None
-    assert copy_in({}, "LEDGER") is None
+    assert find_stream_copy(_jsz(), "LEDGER") == StreamCopy(10, 1, 10, leader="sp2", config={"a": 1})
+    assert find_stream_copy(_jsz(), "OTHER") is None
+    assert find_stream_copy({}, "LEDGER") is None
 
 
 @pytest.mark.parametrize(
@@ -37,9 +44,9 @@ def test_a_copy_is_found_among_accounts_and_streams():
     ],
 )
 def test_damage_is_named(state: dict[str, Any], text: str):
-    copy = copy_in(_jsz(**state), "LEDGER")
+    copy = find_stream_copy(_jsz(**state), "LEDGER")
     assert copy is not None
-    assert text in str(damage(copy))
+    assert text in str(find_copy_damage(copy))
 
 
 @pytest.mark.parametrize(
@@ -47,25 +54,25 @@ def test_damage_is_named(state: dict[str, Any], text: str):
 )
 def test_what_only_ends_early_is_not_damaged(state: dict[str, Any]):
     """A server that was killed lacks the last blocks for a moment, and a new one has none."""
-    copy = copy_in(_jsz(**state), "LEDGER")
+    copy = find_stream_copy(_jsz(**state), "LEDGER")
     assert copy is not None
-    assert damage(copy) is None
+    assert find_copy_damage(copy) is None
 
 
 def test_health_and_log_lines_are_understood():
-    assert illness({"status": "ok"}) is None
-    assert illness({"status": "unavailable", "error": "JetStream not enabled (10076)"}) is not None
-    assert illness({}) is not None
-    assert is_off({"disabled": True})
-    assert not is_off({"config": {}})
-    assert names_corruption("[FTL] Can't start JetStream: raft: snapshot corrupt")
-    assert not names_corruption("[FTL] listen tcp 127.0.0.1:4222: bind: address already in use")
+    assert find_health_error({"status": "ok"}) is None
+    assert find_health_error({"status": "unavailable", "error": "JetStream not enabled (10076)"}) is not None
+    assert find_health_error({}) is not None
+    assert is_jetstream_off({"disabled": True})
+    assert not is_jetstream_off({"config": {}})
+    assert mentions_corruption("[FTL] Can't start JetStream: raft: snapshot corrupt")
+    assert not mentions_corruption("[FTL] listen tcp 127.0.0.1:4222: bind: address already in use")
 
 
 def test_a_look_tells_raft_files_from_the_stream():
     """A change of leader is neither."""
     looks = [
-        Look((), None, "", off=False, illness=f"stream '$G > LEDGER' is not current: {why}")
+        ServerSnapshot((), None, "", off=False, illness=f"stream '$G > LEDGER' is not current: {why}")
         for why in ("stream assignment error: raft: snapshot corrupt", "group node missing", "no leader")
     ]
     assert [bool(look.corruption) for look in looks] == [True, False, False]
@@ -83,9 +90,9 @@ def _info(leader: str = "sp2", **peers: dict[str, Any]) -> dict[str, Any]:
 
 def test_the_leaders_word_says_who_holds_the_ledger():
     info = _info(sp1={"offline": True}, sp3={"current": True})
-    others = others_in(info, ["sp2", "sp3", "sp2"], "sp1")
-    assert others == Others(("sp2", "sp3"), "sp2", ("sp2", "sp3"), 10, 1, 10, serves=True)
-    assert obstacle(others, members=("sp2", "sp3"), replicas=3, archived=10) is None
+    others = parse_peers(info, ["sp2", "sp3", "sp2"], "sp1")
+    assert others == PeerServers(("sp2", "sp3"), "sp2", ("sp2", "sp3"), 10, 1, 10, serves=True)
+    assert find_resync_obstacle(others, members=("sp2", "sp3"), replicas=3, archived=10) is None
 
 
 def test_a_server_that_the_leader_has_never_seen_is_known_by_its_number():
@@ -93,9 +100,9 @@ def test_a_server_that_the_leader_has_never_seen_is_known_by_its_number():
     assert peer_id("sp1") == "OzzfSSUJ"
     unknown = {"name": "Server name unknown at this time (peerID: OzzfSSUJ)", "peer": "OzzfSSUJ"}
     info = _info(sp3={"current": True})
-    assert not others_in(info, [], "sp1").serves
+    assert not parse_peers(info, [], "sp1").serves
     info["cluster"]["replicas"].append(unknown)
-    assert others_in(info, [], "sp1").serves
+    assert parse_peers(info, [], "sp1").serves
 
 
 @pytest.mark.parametrize(
@@ -118,12 +125,12 @@ def test_what_keeps_an_empty_server_from_starting_is_named(
     info: dict[str, Any], connected: list[str], archived: int, text: str
 ):
     """Each of these could have an empty or shorter ledger elected."""
-    others = others_in(info, connected, "sp1")
-    assert text in str(obstacle(others, members=("sp2", "sp3"), replicas=3, archived=archived))
+    others = parse_peers(info, connected, "sp1")
+    assert text in str(find_resync_obstacle(others, members=("sp2", "sp3"), replicas=3, archived=archived))
 
 
 def test_what_lasts_is_counted_without_breaks():
-    lasting = Duration()
+    lasting = ProblemTimer()
     told = [("a", 1.0), ("a", 4.0), ("b", 5.0), (None, 6.0), ("b", 7.0), ("b", 9.0)]
     assert [lasting.seconds(what, now) for what, now in told] == [0, 3, 0, 0, 0, 2]
     lasting.end()

@@ -9,18 +9,18 @@ from pathlib import Path
 import pytest
 
 from node.guard import own_server as guarding
-from node.guard.disk import DiskMarks
-from node.guard.look import Look
-from node.guard.own_server import GuardSettings, ServerGuard
-from node.guard.state import Condition
-from node.ledger.ledger import Finding
-from node.nats.config import ServerSettings
-from node.nats.health import Copy
+from node.guard.disk import DiskThresholds
+from node.guard.own_server import EmbeddedWatchdog, WatchdogSettings
+from node.guard.server_snapshot import ServerSnapshot
+from node.guard.state import ServerCondition
+from node.ledger.ledger import LedgerFinding
+from node.nats.config import NatsServerSettings
+from node.nats.health import StreamCopy
 from node.nats.stream_settings import stream_config
 
-COPY = Copy(10, 1, 10, leader="sp2", config=stream_config("LEDGER", 3))
-SOUND = Look((), COPY, "", off=False, illness=None)
-NEVER_LOW = DiskMarks(full_percent=101, low_bytes=0)
+COPY = StreamCopy(10, 1, 10, leader="sp2", config=stream_config("LEDGER", 3))
+SOUND = ServerSnapshot((), COPY, "", off=False, illness=None)
+NEVER_LOW = DiskThresholds(full_percent=101, low_bytes=0)
 
 
 @dataclass
@@ -45,13 +45,13 @@ class FakeServer:
 class Scene:
     """A guard, what it sees, and its server."""
 
-    guard: ServerGuard
+    guard: EmbeddedWatchdog
     server: FakeServer
-    look: Look = SOUND
+    look: ServerSnapshot = SOUND
     is_gone: bool = False
     members: tuple[str, ...] = ("sp1", "sp2", "sp3")
 
-    async def until(self, word: Condition) -> None:
+    async def wait_for_progress(self, word: ServerCondition) -> None:
         """Wait for the guard to say it."""
         async with asyncio.timeout(20):
             while self.guard.state.word is not word:  # noqa: ASYNC110 - tests alone wait for it
@@ -63,18 +63,18 @@ async def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterato
     """The guard at work, in haste."""
     for name in ("TICK", "LOOK", "ILL", "STALL", "GROUP"):
         monkeypatch.setattr(guarding, f"{name}_SECONDS", 0.02)
-    server = ServerSettings("sp1", tmp_path / "nats", 1, 2, 3, "test", "x" * 16, ("127.0.0.1:9",))
-    settings = GuardSettings("LEDGER", 3, lambda: made.members, tmp_path, NEVER_LOW)
+    server = NatsServerSettings("sp1", tmp_path / "nats", 1, 2, 3, "test", "x" * 16, ("127.0.0.1:9",))
+    settings = WatchdogSettings("LEDGER", 3, lambda: made.members, tmp_path, NEVER_LOW)
     fake = FakeServer()
-    made = Scene(ServerGuard(server, settings, archived=lambda: 10, is_gone=lambda: made.is_gone), fake)
+    made = Scene(EmbeddedWatchdog(server, settings, archived=lambda: 10, is_gone=lambda: made.is_gone), fake)
     monkeypatch.setattr(made.guard, "server", fake)
 
-    async def looked(*_: object) -> Look:
+    async def looked(*_: object) -> ServerSnapshot:
         return made.look
 
-    monkeypatch.setattr(guarding, "looked", looked)
+    monkeypatch.setattr(guarding, "poll_server", looked)
     work = asyncio.create_task(made.guard.run())
-    await made.until(Condition.WELL)
+    await made.wait_for_progress(ServerCondition.WELL)
     yield made
     work.cancel()
     with contextlib.suppress(asyncio.CancelledError):
@@ -84,7 +84,7 @@ async def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterato
 async def test_a_copy_that_stays_behind_is_restarted_once_and_then_given_up(scene: Scene):
     """A replica that gets nothing more while others go on is of no use, however sound it is."""
     scene.look = replace(SOUND, copy=replace(COPY, messages=7, last=7))
-    await scene.until(Condition.FENCED)
+    await scene.wait_for_progress(ServerCondition.FENCED)
     assert scene.server.stops == ["fence", "unfence"] * 2
     assert (scene.guard.state.restarted, scene.guard.state.fenced) == (1, 1)
     assert "stays at block 7" in scene.guard.state.text
@@ -93,7 +93,7 @@ async def test_a_copy_that_stays_behind_is_restarted_once_and_then_given_up(scen
 async def test_without_a_leader_nobody_is_blamed_for_being_behind(scene: Scene):
     """Where the quorum is lost a server is not stopped: it is needed for the next one."""
     scene.look = replace(SOUND, copy=replace(COPY, messages=7, last=7, leader=""), illness="no meta leader")
-    await scene.until(Condition.NEEDS_A_PERSON)
+    await scene.wait_for_progress(ServerCondition.NEEDS_A_PERSON)
     assert scene.server.stops == []
     assert "no meta leader" in scene.guard.state.text
 
@@ -107,7 +107,7 @@ async def test_who_is_away_is_named_among_the_members_of_today(scene: Scene, mon
     monkeypatch.setattr(guarding, "missing_members", missing_members)
     scene.members = ("sp1", "sp2", "sp4")
     scene.look = replace(SOUND, copy=replace(COPY, leader=""), illness="no meta leader")
-    await scene.until(Condition.NEEDS_A_PERSON)
+    await scene.wait_for_progress(ServerCondition.NEEDS_A_PERSON)
     assert "not connected: sp4. Ask" in scene.guard.state.text
 
 
@@ -119,7 +119,7 @@ async def test_without_a_majority_though_all_members_are_there(scene: Scene, mon
 
     monkeypatch.setattr(guarding, "missing_members", missing_members)
     scene.look = replace(SOUND, copy=None, illness="JetStream has not established contact with a meta leader")
-    await scene.until(Condition.NEEDS_A_PERSON)
+    await scene.wait_for_progress(ServerCondition.NEEDS_A_PERSON)
     assert "all members' servers are connected" in scene.guard.state.text
     assert "see `yakujo rebuild`" in scene.guard.state.text
 
@@ -136,7 +136,7 @@ async def test_members_that_have_just_come_back_get_time_to_choose_a_leader(
 
     monkeypatch.setattr(guarding, "missing_members", missing_members)
     scene.look = replace(SOUND, copy=None, illness="JetStream has not established contact with a meta leader")
-    await scene.until(Condition.NEEDS_A_PERSON)
+    await scene.wait_for_progress(ServerCondition.NEEDS_A_PERSON)
     away.clear()
     told.clear()
     async with asyncio.timeout(20):
@@ -147,8 +147,8 @@ async def test_members_that_have_just_come_back_get_time_to_choose_a_leader(
 
 async def test_settings_that_lose_blocks_are_told(scene: Scene):
     """They are the whole network's, so stopping one server would not help."""
-    scene.look = replace(SOUND, findings=(Finding("stream LEDGER: max_age is 5, must be 0"),))
-    await scene.until(Condition.NEEDS_A_PERSON)
+    scene.look = replace(SOUND, findings=(LedgerFinding("stream LEDGER: max_age is 5, must be 0"),))
+    await scene.wait_for_progress(ServerCondition.NEEDS_A_PERSON)
     assert scene.server.stops == []
     assert "max_age" in scene.guard.state.text
 
@@ -156,12 +156,12 @@ async def test_settings_that_lose_blocks_are_told(scene: Scene):
 async def test_what_another_member_did_to_the_streams_is_told(scene: Scene):
     """A stream beside the ledger fills the disk; a ledger without its stream looks like one not yet made."""
     scene.look = replace(SOUND, strange=("JUNK",))
-    await scene.until(Condition.NEEDS_A_PERSON)
+    await scene.wait_for_progress(ServerCondition.NEEDS_A_PERSON)
     assert "nats stream rm JUNK" in scene.guard.state.text
     scene.look = SOUND
-    await scene.until(Condition.WELL)
+    await scene.wait_for_progress(ServerCondition.WELL)
     scene.look, scene.is_gone = replace(SOUND, copy=None), True
-    await scene.until(Condition.NEEDS_A_PERSON)
+    await scene.wait_for_progress(ServerCondition.NEEDS_A_PERSON)
     assert "the stream was deleted or lost" in scene.guard.state.text
     assert scene.server.stops == []
 
@@ -169,8 +169,8 @@ async def test_what_another_member_did_to_the_streams_is_told(scene: Scene):
 async def test_what_a_limit_has_removed_is_not_looked_for_at_the_others(scene: Scene):
     """They have removed the same: the server goes on, as the node does, and a person has to decide."""
     limited = replace(COPY, messages=5, first=6, config=stream_config("LEDGER", 3) | {"max_msgs": 5})
-    scene.look = replace(SOUND, copy=limited, findings=(Finding("max_msgs"),))
-    await scene.until(Condition.NEEDS_A_PERSON)
+    scene.look = replace(SOUND, copy=limited, findings=(LedgerFinding("max_msgs"),))
+    await scene.wait_for_progress(ServerCondition.NEEDS_A_PERSON)
     assert "max_msgs is 5" in scene.guard.state.text
     assert "`yakujo rebuild`" in scene.guard.state.text
     assert scene.server.stops == []
@@ -179,8 +179,8 @@ async def test_what_a_limit_has_removed_is_not_looked_for_at_the_others(scene: S
 async def test_holes_stop_the_server_before_anything_else(scene: Scene):
     """They outweigh what may be wrong besides."""
     damaged = replace(COPY, messages=9, deleted=1)
-    scene.look = replace(SOUND, copy=damaged, findings=(Finding("x"),), illness="something")
-    await scene.until(Condition.FENCED)
+    scene.look = replace(SOUND, copy=damaged, findings=(LedgerFinding("x"),), illness="something")
+    await scene.wait_for_progress(ServerCondition.FENCED)
     assert scene.server.stops[:2] == ["fence", "unfence"]
     assert "1 of 10 blocks" in scene.guard.state.text
 
@@ -188,7 +188,7 @@ async def test_holes_stop_the_server_before_anything_else(scene: Scene):
 async def test_a_server_that_does_not_start_is_told_with_its_reason(scene: Scene):
     """An operator sees the port that is taken without reading logs."""
     scene.server.ready, scene.server.trouble = False, "address already in use"
-    await scene.until(Condition.NEEDS_A_PERSON)
+    await scene.wait_for_progress(ServerCondition.NEEDS_A_PERSON)
     assert scene.guard.state.text == "it does not start: address already in use"
     scene.server.ready = True
-    await scene.until(Condition.WELL)
+    await scene.wait_for_progress(ServerCondition.WELL)

@@ -5,16 +5,16 @@ from pathlib import Path
 
 import pytest
 
-from node.guard.block_files import Sweep
-from node.guard.server_files import ServerStore
+from node.guard.block_files import BlockFileScan
+from node.guard.server_files import NatsStoreFiles
 
 NOW = datetime(2027, 3, 31, 6, 30, tzinfo=UTC)
 
 
 @pytest.fixture
-def store(tmp_path: Path) -> ServerStore:
+def store(tmp_path: Path) -> NatsStoreFiles:
     """A store with three block files and Raft's own files."""
-    made = ServerStore(tmp_path, "LEDGER", clock=lambda: NOW)
+    made = NatsStoreFiles(tmp_path, "LEDGER", clock=lambda: NOW)
     made.blocks.mkdir(parents=True)
     for number in range(1, 4):
         (made.blocks / f"{number}.blk").write_bytes(bytes([number]) * 100)
@@ -25,7 +25,7 @@ def store(tmp_path: Path) -> ServerStore:
     return made
 
 
-def test_the_stream_alone_is_moved_aside(store: ServerStore):
+def test_the_stream_alone_is_moved_aside(store: NatsStoreFiles):
     """Raft keeps what it has voted for."""
     moved = store.move_stream_aside()
     assert moved == store.directory / "aside" / "20270331T063000Z" / "LEDGER"
@@ -35,7 +35,7 @@ def test_the_stream_alone_is_moved_aside(store: ServerStore):
     assert store.move_stream_aside() is None
 
 
-def test_all_is_moved_aside_under_a_new_name(store: ServerStore):
+def test_all_is_moved_aside_under_a_new_name(store: NatsStoreFiles):
     """Two repairs within a second do not collide, and sort in their order."""
     store.move_stream_aside()
     moved = store.move_all_aside()
@@ -45,7 +45,7 @@ def test_all_is_moved_aside_under_a_new_name(store: ServerStore):
     assert [path.name for path in store.asides()] == ["20270331T063000Z", "20270331T063000Z-01"]
 
 
-def test_only_the_last_asides_are_kept(store: ServerStore):
+def test_only_the_last_asides_are_kept(store: NatsStoreFiles):
     for _ in range(3):
         store.blocks.mkdir(parents=True, exist_ok=True)
         store.move_stream_aside()
@@ -55,14 +55,14 @@ def test_only_the_last_asides_are_kept(store: ServerStore):
     assert len(store.asides()) == 2
 
 
-def test_the_index_is_forgotten_and_all_is_counted(store: ServerStore):
+def test_the_index_is_forgotten_and_all_is_counted(store: NatsStoreFiles):
     assert store.size() == 300 + len(b"index") + len(b"term and vote")
-    store.forget_index()
-    store.forget_index()
+    store.delete_index()
+    store.delete_index()
     assert store.size() == 300 + len(b"term and vote")
 
 
-async def _swept(sweep: Sweep) -> list[str]:
+async def _swept(sweep: BlockFileScan) -> list[str]:
     sweep.begin()
     found = []
     while not sweep.done:
@@ -71,24 +71,24 @@ async def _swept(sweep: Sweep) -> list[str]:
     return [name for name in found if name is not None]
 
 
-async def test_a_finished_block_that_changes_is_found(store: ServerStore):
+async def test_a_finished_block_that_changes_is_found(store: NatsStoreFiles):
     """By the next sweep, also in a later run of the node; the last block may grow."""
     file = store.directory / "blocks.json"
-    assert await _swept(Sweep(store.blocks, file)) == []
+    assert await _swept(BlockFileScan(store.blocks, file)) == []
     (store.blocks / "3.blk").write_bytes(b"grown")
-    assert await _swept(Sweep(store.blocks, file)) == []
+    assert await _swept(BlockFileScan(store.blocks, file)) == []
     (store.blocks / "2.blk").write_bytes(b"flipped")
-    sweep = Sweep(store.blocks, file)
+    sweep = BlockFileScan(store.blocks, file)
     assert await _swept(sweep) == ["2.blk"]
-    sweep.forget()
-    assert await _swept(Sweep(store.blocks, file)) == []
+    sweep.reset()
+    assert await _swept(BlockFileScan(store.blocks, file)) == []
 
 
-async def test_a_sweep_outlives_what_the_server_does_meanwhile(store: ServerStore):
+async def test_a_sweep_outlives_what_the_server_does_meanwhile(store: NatsStoreFiles):
     """A file that is gone is the server's business; a digest file that cannot be read is made anew."""
     file = store.directory / "blocks.json"
     file.write_text("{")
-    sweep = Sweep(store.blocks, file)
+    sweep = BlockFileScan(store.blocks, file)
     sweep.begin()
     (store.blocks / "1.blk").unlink()
     assert [await sweep.step(), await sweep.step()] == [None, None]

@@ -3,7 +3,7 @@
 from contextlib import closing
 from pathlib import Path
 
-from node.history.fate import left_here
+from node.history.message_state import list_unpublished
 from node.store.store import STORE_FILE, open_store
 
 
@@ -23,4 +23,4 @@ def test_what_only_this_store_has_is_named_as_its_client_knows_it(tmp_path: Path
                 " VALUES (?, 'client', ?, 0, '', x'', ?)",
                 (number, origin, state),
             )
-        assert left_here(connection) == ["client: a.csv", "client: key:7"]
+        assert list_unpublished(connection) == ["client: a.csv", "client: key:7"]

@@ -7,12 +7,16 @@ from decimal import Decimal
 from pathlib import Path
 
 import pytest
-from founding import BROKER, INVESTOR
+from network_setup import BROKER, INVESTOR
 
 from canonical.encoding import canonical_bytes
 from canonical.message import Cancellation, ExecutionNotice, Message
 from canonical.submission import Submission
-from node.history.on_its_way import is_cancelling, notices_like, waiting_with
+from node.history.pending_submissions import (
+    find_pending_by_name,
+    find_similar_notices,
+    has_pending_cancellation,
+)
 from node.publishing.outbox import queue_submission
 from node.store.connections import connect
 from node.store.file import open_store
@@ -35,7 +39,7 @@ def queue(connection: sqlite3.Connection, *messages: Message, sender: str = BROK
 
 
 def named(connection: sqlite3.Connection, *names: str) -> list[str]:
-    return [messages[0].reference for messages in waiting_with(connection, BROKER, *names)]
+    return [messages[0].reference for messages in find_pending_by_name(connection, BROKER, *names)]
 
 
 @pytest.fixture
@@ -57,17 +61,17 @@ def test_by_whole_names_of_its_sender_the_latest_first(writer: sqlite3.Connectio
     queue(writer, Cancellation(reference="N-1", cancels="N-10", **PARTIES), sender=INVESTOR)
     assert named(asked, "N-1") == ["N-1"]
     assert named(asked, '注文"1') == ["N-2", "N-1"]
-    assert (named(asked, "JPY"), is_cancelling(asked, BROKER)) == ([], False)
+    assert (named(asked, "JPY"), has_pending_cancellation(asked, BROKER)) == ([], False)
     queue(writer, Cancellation(reference="X-1", cancels="N-10", **PARTIES))
     assert named(asked, "N-10", "N-2") == ["X-1", "N-2", "N-10"]
-    assert is_cancelling(asked, BROKER)
+    assert has_pending_cancellation(asked, BROKER)
 
 
 def test_notices_of_the_same_quantity(writer: sqlite3.Connection, asked: sqlite3.Connection):
     queue(writer, notice("N-1", quantity="200"))
     queue(writer, notice("N-2"))
     queue(writer, notice("N-3"), notice("N-4"))
-    assert [one.reference for one in notices_like(asked, notice("N-5", quantity="100.0"))] == ["N-2"]
+    assert [one.reference for one in find_similar_notices(asked, notice("N-5", quantity="100.0"))] == ["N-2"]
 
 
 def test_what_has_left_is_not_found_and_what_takes_its_row_is(writer: sqlite3.Connection):

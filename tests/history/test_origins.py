@@ -10,25 +10,25 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from beside import seen
-from founding import BROKER, INVESTOR, keys_of
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from mt_words import allocation
-from native_words import split
+from mt_messages import allocation
+from native_messages import split
+from network_setup import BROKER, INVESTOR, keys_of
 from scene import Node, Scene, in_folder, running
+from store_reader import seen
 
 from node.clients import client
-from node.history.fate import Fate, note
-from node.inspection.status import status_of
+from node.history.message_state import MessageState, record_message
+from node.inspection.status import read_node_status
 from node.inspection.trade_trace import trace
 from node.keys.keyring import KeyRing
 from node.ledger.block import Block
 from node.publishing import origins
 from node.recovery.restore import restore_store
 from node.register.ledger_time import machine_clock
-from node.replica.assembly import today_by
-from node.sealing.own_boxes import OwnBoxes
+from node.replica.assembly import make_business_date_clock
+from node.sealing.self_encryption import SelfCipher
 from node.store.store import STORE_FILE, open_store
 
 CLIENTS = {"sp1": ["broker", "xml"], "sp2": ["investor", "json", "mt", "iso"]}
@@ -52,7 +52,7 @@ def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Scene:
     """Institutions with several clients each, on the present day."""
     monkeypatch.setattr(client, "datetime", Noon)
     made = in_folder(tmp_path, MemoryLedger(), CLIENTS)
-    today = today_by(made.sp1.network, machine_clock)()
+    today = make_business_date_clock(made.sp1.network, machine_clock)()
     for node in made.nodes.values():
         node.today = today
     return made
@@ -115,7 +115,7 @@ async def test_a_lost_store_tells_all_as_one_that_lost_nothing(scene: Scene):
         for node in (scene.sp1, scene.sp2):
             after, sent_here = told(node), node.rows(SENT)
             with seen(node) as view:
-                assert status_of(view).without_sender == 0
+                assert read_node_status(view).without_sender == 0
                 assert trace(view, "B-0").trades
             await node.stop()
             node.folder = whole[node.sp]
@@ -168,11 +168,11 @@ async def test_what_is_handed_over_again_is_not_said_again(scene: Scene):
 def test_who_has_a_day_destroyed_destroys_who_has_sent_its_messages():
     """No other member can open a box, and nobody can once the key of the day is gone."""
     ring, day = KeyRing(keys_of("sp2")), datetime.date(2026, 11, 20)
-    own = OwnBoxes(bytes(32), "sp2", ring)
+    own = SelfCipher(bytes(32), "sp2", ring)
     box = own.closed(INVESTOR, day, b"from whom")
     assert box is not None
     assert own.opened(day, box) == b"from whom"
-    assert OwnBoxes(bytes(32), "sp1", KeyRing(keys_of("sp1"))).opened(day, box) is None
+    assert SelfCipher(bytes(32), "sp1", KeyRing(keys_of("sp1"))).opened(day, box) is None
     ring.destroy_day(INVESTOR, day)
     assert own.opened(day, box) is None
     assert own.closed(INVESTOR, day, b"from whom") is None
@@ -181,14 +181,14 @@ def test_who_has_a_day_destroyed_destroys_who_has_sent_its_messages():
 def test_what_answers_repeat_of_very_many_parts_is_left_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """The sender is known all the same."""
     monkeypatch.setattr(origins, "BYTES_MAX", 400)
-    own = origins.Origins(OwnBoxes(bytes(32), "sp2", KeyRing(keys_of("sp2"))))
+    own = origins.OriginRecorder(SelfCipher(bytes(32), "sp2", KeyRing(keys_of("sp2"))))
     source, day = "ab" * 32, datetime.date(2026, 11, 20)
     echo = {"own": "1", **{f"{secrets.token_hex(8)}/part": "2" for _ in range(100)}}
     with closing(open_store(tmp_path / "lost.db")) as lost, closing(open_store(tmp_path / "new.db")) as new:
         lost.execute("INSERT INTO raw VALUES (1, 'iso', 'here', 0, '', x'00', 'ordered', NULL)")
-        note(lost, source, "iso", Fate.UNDER_WAY, mapping="J", echo=echo, raw=1)
-        said = origins.Carried(INVESTOR, BROKER, INVESTOR, day, f'{{"source":"{source}"}}'.encode())
-        told = own.entries(lost, [said])
-        own.learn(new, Block(1, bytes(32), "sp2", 1, 0, tuple(told)))
+        record_message(lost, source, "iso", MessageState.UNDER_WAY, mapping="J", echo=echo, raw=1)
+        said = origins.CarriedSubmission(INVESTOR, BROKER, INVESTOR, day, f'{{"source":"{source}"}}'.encode())
+        told = own.build_entries(lost, [said])
+        own.restore_from(new, Block(1, bytes(32), "sp2", 1, 0, tuple(told)))
         query = "SELECT source, submission.client, mapping, echo, origin FROM submission JOIN raw ON id = raw"
         assert new.execute(query).fetchall() == [(source, "iso", "J", '{"own": "1"}', "here")]

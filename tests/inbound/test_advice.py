@@ -4,7 +4,7 @@ from pathlib import Path
 
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from native_words import instruction
+from native_messages import instruction
 from scene import Scene, in_folder, running
 
 
@@ -77,7 +77,7 @@ async def test_a_correction_of_what_the_fix_engine_refused(tmp_path: Path):
     scene = in_folder(tmp_path, MemoryLedger(), {"sp2": ["fix"]})
     async with running(scene):
         assert scene.sp2.link.refusals is not None
-        await scene.sp2.link.refusals.refused_by_engine("fix", instruction("J-1"), b"35=3")
+        await scene.sp2.link.refusals.record_engine_reject("fix", instruction("J-1"), b"35=3")
         for name, replaced in (("J-2", "J-1"), ("J-4", "J-3")):
             message = instruction(name, ("72", replaced)).replace(b"\x0171=0\x01", b"\x0171=1\x01")
             message = message.replace(b"\x0134=9\x01", b"\x0134=8\x01")  # the checksum is right again

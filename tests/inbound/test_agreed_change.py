@@ -3,10 +3,10 @@
 from pathlib import Path
 
 import pytest
-from founding import SERVED, founded
 from mapping_scene import fix_bytes
 from memory_ledger import MemoryLedger
 from messages import block, file, fix, report
+from network_setup import SERVED, founded
 from scene import Node, Scene, in_folder, running
 
 HEADER = (

@@ -5,25 +5,25 @@ from collections.abc import Iterator
 from contextlib import closing
 
 import pytest
-from founding import client, network
-from mt_words import cancelled, execution
-from native_words import instruction
+from mt_messages import cancelled, execution
+from native_messages import instruction
+from network_setup import client, network
 from released_nodes import RELEASED, unpacked
 from scene import digest
 from test_iso_door import NOTED, own, trade
 
 from canonical.answer import AnswerStatus
 from node.clients.client import Client
-from node.clients.code_lookup import Directory
-from node.clients.parsing import Parser, Ready, UnresolvedMessage
-from node.clients.refusals import DirectReply
-from node.inbound.gathering import cancellation_in
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.direct_replies import DirectReply
+from node.clients.parsing import MessageParser, ParsedSubmission, UnresolvedMessage
+from node.inbound.part_assembly import extract_cancellation
 from node.inbound.steps.correction import cancel_recorded, without_rejected_references
-from node.store.seal import seal_of
+from node.store.seal import seal_path
 from node.store.store import STORE_FILE, open_store
 
 FILL = execution("E-1", "10000", ordered="30000", left="20000")
-PARSER = Parser(Directory(network()))
+PARSER = MessageParser(MasterDataIndex(network()))
 
 
 @pytest.fixture(scope="module", params=sorted(path.parent.name for path in RELEASED.glob("*/node.tar.xz")))
@@ -33,7 +33,7 @@ def released(
     """A store of that release, opened with today's code: it had answered three messages by itself."""
     folder = unpacked(RELEASED / request.param / "node.tar.xz", tmp_path_factory.mktemp("released"))
     store = folder / "node" / "data" / STORE_FILE
-    seal_of(store).unlink()  # as after a power cut: who changes a store that is sealed damages it
+    seal_path(store).unlink()  # as after a power cut: who changes a store that is sealed damages it
     with closing(sqlite3.connect(store)) as connection, connection:
         recorded(connection, "iso", own(NOTED["copy"], "C-1", 0).encode(), "C-1")
         recorded(connection, "mt-broker", FILL, "E-1")
@@ -64,13 +64,13 @@ def answered(connection: sqlite3.Connection, name: str, raw: bytes, origin: str,
     return number
 
 
-def ready(name: str, raw: bytes) -> tuple[Client, Ready]:
+def ready(name: str, raw: bytes) -> tuple[Client, ParsedSubmission]:
     """What a client says now."""
     sender = Client(client(name), network(), "YKJOJPJT")
     [found] = PARSER.items(sender, digest(raw), raw)
     if isinstance(found, UnresolvedMessage):
         [found] = PARSER.read(sender, found.name, (found.decoded,), found.source, None)
-    assert isinstance(found, Ready)
+    assert isinstance(found, ParsedSubmission)
     return sender, found
 
 
@@ -90,7 +90,7 @@ def test_what_replaces_it_is_new(released: sqlite3.Connection, name: str, raw: b
 
 def test_a_fill_is_taken_back(released: sqlite3.Connection):
     sender, found = ready("mt-broker", cancelled(execution("E-2", "10000"), "E-1"))
-    asked = cancellation_in(found, sender.institution.role)
+    asked = extract_cancellation(found, sender.institution.role)
     assert asked is not None
     told = cancel_recorded(released, sender, asked, PARSER)
     assert isinstance(told, DirectReply)

@@ -4,7 +4,7 @@ from pathlib import Path
 
 from memory_ledger import MemoryLedger
 from messages import block, file, fix, report
-from native_words import response, split
+from native_messages import response, split
 from scene import in_folder, running
 from test_agreed_change import amended as amended_by_investor
 from test_agreed_change import answer, heard

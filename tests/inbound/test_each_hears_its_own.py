@@ -6,10 +6,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
-from founding import BROKER, INVESTOR, SERVED, client, founded
 from mapping_scene import fix_bytes
 from memory_ledger import MemoryLedger
-from mt_words import FIGURES, cancelled, confirmation
+from mt_messages import FIGURES, cancelled, confirmation
+from network_setup import BROKER, INVESTOR, SERVED, client, founded
 from scene import Node, in_folder, running
 from single_funds import (
     canonical,

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 from fix_standard import assert_valid
-from founding import SERVED, client, founded
 from mapping_scene import FIX_VERSIONS, fix_bytes
 from memory_ledger import MemoryLedger
+from network_setup import SERVED, client, founded
 from scene import Node, Scene, in_folder, running
 
 HEADER = "49=CLIENT|56=YAKUJO|34=2|52=20261120-06:31:02|"

@@ -6,12 +6,12 @@ All are played at once in one network, each on a trade date of its own.
 from pathlib import Path
 
 import pytest
-from founding import INVESTOR, SERVED, client, founded
-from judged_alike import decide_twice
-from judging import judged_by
+from inline_workers import judged_by
 from memory_ledger import MemoryLedger
+from network_setup import INVESTOR, SERVED, client, founded
 from scene import Scene, in_folder, running
-from talks import Talk, failures_of
+from scripted_conversations import ScriptedConversation, failures_of
+from worker_comparison import decide_twice
 
 FOLDER = Path(__file__).parent.parent / "golden" / "fix_talks"
 PATHS = sorted(FOLDER.glob("*.talk"))
@@ -41,7 +41,7 @@ async def test_conversations(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """Whoever speaks FIX is understood, and hears what it can use; by a node with judges, the same."""
     decided, scene = decide_twice(monkeypatch), scene_of(tmp_path)
     scene.sp1.make_workers = scene.sp2.make_workers = judged_by(2, reads=True)
-    talks = [Talk(path, number) for number, path in enumerate(PATHS)]
+    talks = [ScriptedConversation(path, number) for number, path in enumerate(PATHS)]
     async with running(scene):
         failures = await failures_of(scene, talks, CLIENTS)
     assert failures == {}
@@ -52,4 +52,6 @@ async def test_conversations(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
 def test_each_conversation_promises_something():
     """A conversation without an expectation tests nothing."""
     assert len(PATHS) > 30
-    assert [path.stem for number, path in enumerate(PATHS) if not Talk(path, number).expects] == []
+    assert [
+        path.stem for number, path in enumerate(PATHS) if not ScriptedConversation(path, number).expects
+    ] == []

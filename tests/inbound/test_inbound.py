@@ -4,15 +4,15 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
-from forging import entries
-from founding import INVESTOR, RIVAL, client
+from forged_blocks import entries
 from memory_ledger import MemoryLedger
 from messages import block, file, fix, report
+from network_setup import INVESTOR, RIVAL, client
 from scene import Node, Scene, in_folder, running, until
 
-from adapters.link import Oversized
+from adapters.link import OversizedInput
 from node.clients import parsing
-from node.clients.parsing import Parser
+from node.clients.parsing import MessageParser
 from node.ledger.entry import KeyEntry, SealedEntry
 
 
@@ -138,8 +138,8 @@ async def test_a_file_too_large_to_be_read_is_refused_once(scene: Scene):
         assert scene.sp2.link.refusals is not None
         kept = {"investor": "big.1.csv", "rival": ""}  # a link without folders keeps none
         for name in ("investor", "rival", "investor"):
-            await scene.sp2.link.refusals.refused_unread(
-                Oversized(name, "big.csv:50000000:1", "big.csv", 50_000_000, 20_000_000, kept[name])
+            await scene.sp2.link.refusals.reject_oversized(
+                OversizedInput(name, "big.csv:50000000:1", "big.csv", 50_000_000, 20_000_000, kept[name])
             )
         await scene.settled()
         for name, kept_as in kept.items():
@@ -153,7 +153,7 @@ async def test_what_the_fix_engine_refused_is_on_record(scene: Scene):
     """The engine has answered it already: kept with its answer, and not answered again."""
     async with running(scene):
         assert scene.sp2.link.refusals is not None
-        await scene.sp2.link.refusals.refused_by_engine("fix", b"bad", b"35=3")
+        await scene.sp2.link.refusals.record_engine_reject("fix", b"bad", b"35=3")
         await scene.settled()
         assert scene.sp2.rows("SELECT client, bytes, state FROM raw") == [("fix", b"bad", "answered")]
         assert scene.sp2.rows("SELECT kind, bytes, delivered IS NOT NULL FROM delivery") == [
@@ -183,15 +183,15 @@ async def test_a_fault_in_reading_one_message_holds_up_no_other(
     scene: Scene, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ):
     """The client hears whose fault it is, the log says where without quoting, and the bytes are kept."""
-    true, quoting = Parser._steps, "quotes 56910000"
+    true, quoting = MessageParser._steps, "quotes 56910000"
 
-    def faulty(self: Parser, *values: object) -> object:
+    def faulty(self: MessageParser, *values: object) -> object:
         found = yield from true(self, *values)
         if "A-BAD" in str(values[1]):
             raise KeyError(quoting)
         return found
 
-    monkeypatch.setattr(Parser, "_steps", faulty)
+    monkeypatch.setattr(MessageParser, "_steps", faulty)
     async with running(scene):
         await scene.sp2.arrives("investor", file(block("A-BAD")))
         await scene.sp2.arrives("investor", file(block("A-2")))

@@ -5,15 +5,15 @@ import re
 from pathlib import Path
 
 import pytest
-from founding import BROKER, INVESTOR, SERVED, client, founded
 from iso_trade import text_of
 from memory_ledger import MemoryLedger
-from native_words import cancellation, heard, response, split, statuses
+from native_messages import cancellation, heard, response, split, statuses
+from network_setup import BROKER, INVESTOR, SERVED, client, founded
 from scene import Scene, in_folder, running, until
 from single_funds import canonical
 from test_canonical_client import speaking_json
 
-from node.inbound import gathering
+from node.inbound import part_assembly
 
 READS = {"setr.027.001.05": "setr.027.broker", "setr.029.001.02": "setr.029.broker"}
 
@@ -129,7 +129,7 @@ async def test_funds_that_are_confirmed_one_by_one_add_up(tmp_path: Path):
 
 async def test_a_trade_that_has_one_fund_matches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """By its quantity where its message states the block, else by the order or the asset manager's block."""
-    monkeypatch.setattr(gathering, "HEAD_SECONDS", 0)
+    monkeypatch.setattr(part_assembly, "HEAD_SECONDS", 0)
     scene = fund_by_fund(tmp_path)
     async with running(scene):
         for name, trade in (

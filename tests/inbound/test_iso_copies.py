@@ -4,14 +4,14 @@ import re
 from pathlib import Path
 
 import pytest
-from founding import client
 from memory_ledger import MemoryLedger
 from messages import report
-from native_words import broker_cancellation, heard, instruction, response, split, statuses
+from native_messages import broker_cancellation, heard, instruction, response, split, statuses
+from network_setup import client
 from scene import Scene, in_folder, running
 from test_native_consent import amended
 
-from adapters.formats.iso20022.format import Iso20022
+from adapters.formats.iso20022.format import Iso20022Format
 
 UUID = "0d5bd6c5-4f0c-4f4a-9b5e-5d1c2f3a4b6c"  # longer than ISO 20022 has room for
 
@@ -95,6 +95,6 @@ async def test_answers_look_as_the_client_wishes(
         for text in told:
             assert text.partition("\n")[2].startswith(starts)
             assert lacks not in text
-            for message in Iso20022().decode(text.encode()):
+            for message in Iso20022Format().decode(text.encode()):
                 assert (message.problems, message.doubts, message.objections) == ((), (), ())
                 assert message.fields.get("AppHdr", {}).get("MsgDefIdr", message.message) == message.message

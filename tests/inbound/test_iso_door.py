@@ -9,13 +9,13 @@ from datetime import date, timedelta
 from pathlib import Path
 from xml.sax.saxutils import escape
 
-from founding import client
 from memory_ledger import MemoryLedger
-from native_words import heard
+from native_messages import heard
+from network_setup import client
 from scene import Scene, in_folder, running
 
+from node.inspection.store_reader import StoreReader
 from node.inspection.trade_trace import trace
-from node.inspection.view import View
 from node.store.connections import connect
 from node.store.store import STORE_FILE
 
@@ -138,7 +138,7 @@ async def test_whatever_stands_around_a_message_it_is_read(tmp_path: Path):
         await scene.sp2.arrives("iso", copies.encode())
         await scene.settled()
         with closing(connect(scene.sp2.folder / STORE_FILE, "ro")) as connection:
-            view = View(scene.sp2.settings, scene.sp2.network, connection)
+            view = StoreReader(scene.sp2.settings, scene.sp2.network, connection)
             [traced] = trace(view, "copy-2").messages
             [unread] = trace(view, "own-element").messages
     told = {name: [one for one in answers if f">{name}</InstgPtyTxId>" in one] for name in files()}

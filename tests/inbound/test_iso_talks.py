@@ -7,11 +7,11 @@ import re
 from datetime import date, timedelta
 from pathlib import Path
 
-from founding import SERVED, client, founded
 from mapping_scene import codec
 from memory_ledger import MemoryLedger
+from network_setup import SERVED, client, founded
 from scene import Scene, in_folder, running
-from talks import Talk, failures_of
+from scripted_conversations import ScriptedConversation, failures_of
 
 FOLDER = Path(__file__).parent.parent / "golden" / "iso_talks"
 PATHS = sorted(FOLDER.glob("*.talk"))
@@ -20,7 +20,7 @@ SPACE = "urn:iso:std:iso:20022:tech:xsd:"
 PRICE = 500
 
 
-class IsoTalk(Talk):
+class IsoTalk(ScriptedConversation):
     """One conversation whose asset manager speaks ISO 20022."""
 
     def bytes(self, step: int) -> bytes:

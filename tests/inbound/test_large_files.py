@@ -8,18 +8,18 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from crashes import CrashPoint, kept_alive
 from memory_ledger import MemoryLedger
 from messages import block, file
-from mortal import Moment, kept_alive
 from scene import Node, Scene, digest, first_answers, in_folder, running, until
 
 from adapters import sections
 from adapters.link import LargeFile
-from adapters.links.folder.files import StillChangingError
-from adapters.sections import Survey
+from adapters.links.folder.files import FileChangingError
+from adapters.sections import FileSurvey
 from canonical.problems import Problem, Rule
 from node.clients.client import Client
-from node.inbound.large_files import files_being_read
+from node.inbound.large_files import list_file_progress
 from node.store.store import StoreError
 
 TRADES = 60
@@ -46,7 +46,7 @@ async def hand_over(node: Node, raw: bytes, origin: str = "big.csv:1") -> bool:
         await until(lambda: node.link.receive is not None)
         try:
             assert node.link.refusals is not None
-            return await node.link.refusals.taken_in_sections(large(raw, origin))
+            return await node.link.refusals.ingest_in_sections(large(raw, origin))
         except StoreError:
             await asyncio.sleep(0.005)
 
@@ -81,8 +81,8 @@ async def test_a_file_says_what_it_says_read_whole(scene: Scene):
         assert len(named) == TRADES - REFUSED
 
 
-@pytest.mark.parametrize("moment", list(Moment))
-async def test_killed_in_the_middle(scene: Scene, moment: Moment):
+@pytest.mark.parametrize("moment", list(CrashPoint))
+async def test_killed_in_the_middle(scene: Scene, moment: CrashPoint):
     """The node goes on behind the last section that it has: no trade is lost, done twice or told twice."""
     async with kept_alive(scene, {"sp2": [(at, moment) for at in (9, 14, 30)]}) as died:
         assert await hand_over(scene.sp2, RAW)
@@ -97,7 +97,7 @@ async def test_others_go_between_and_operators_see_how_far_it_is(scene: Scene):
         reading = asyncio.create_task(hand_over(scene.sp2, RAW))
         await until(lambda: scene.sp2.rows("SELECT 1 FROM setting WHERE name GLOB 'file/*'"))
         with closing(scene.sp2.reading()) as connection:
-            [told] = files_being_read(connection)
+            [told] = list_file_progress(connection)
         assert (told.client, told.name, told.rows) == ("investor", "big.csv", 2 * TRADES)
         assert 0 < told.stored <= told.rows
         await scene.sp2.arrives("rival", file(block("R-1")))
@@ -114,12 +114,12 @@ async def test_a_file_that_changes_meanwhile_stays(scene: Scene):
 
     def check() -> None:
         if next(looks, "changed"):
-            raise StillChangingError
+            raise FileChangingError
 
     async with running(scene):
         assert scene.sp2.link.refusals is not None
-        with pytest.raises(StillChangingError):
-            await scene.sp2.link.refusals.taken_in_sections(large(RAW, check=check))
+        with pytest.raises(FileChangingError):
+            await scene.sp2.link.refusals.ingest_in_sections(large(RAW, check=check))
         await scene.settled()
         assert len(scene.sp2.rows("SELECT id FROM raw")) == 2
         assert not scene.sp2.rows("SELECT 1 FROM setting WHERE name GLOB 'file/*'")
@@ -130,7 +130,7 @@ async def test_a_file_that_is_all_wrong_is_answered_once(scene: Scene, monkeypat
     scattered = file(*(block(f"A-{number}") for number in range(TRADES)), block("A-0"))
     async with running(scene):
         assert not await hand_over(scene.sp2, scattered)  # small enough to be read whole
-        cause = Survey(problems=(Problem(field="参照番号", rule=Rule.STRUCTURE, text="sort it"),))
+        cause = FileSurvey(problems=(Problem(field="参照番号", rule=Rule.STRUCTURE, text="sort it"),))
         monkeypatch.setattr(Client, "survey", lambda *_: cause)
         for _ in range(2):
             assert await hand_over(scene.sp2, scattered)

@@ -4,14 +4,14 @@ import re
 from pathlib import Path
 
 import pytest
-from beside import seen
 from memory_ledger import MemoryLedger
 from messages import report
-from native_words import broker_cancellation, cancellation, heard, instruction, response, split, statuses
+from native_messages import broker_cancellation, cancellation, heard, instruction, response, split, statuses
 from scene import Scene, in_folder, running
+from store_reader import seen
 
 from canonical.identifiers import short_form
-from node.inspection.trades import trades_of
+from node.inspection.trades import find_trade_ids
 
 UUID = "0d5bd6c5-4f0c-4f4a-9b5e-5d1c2f3a4b6c"  # 36 characters, as many FIX engines call their messages
 OTHER = "17d0c1a2-4f0c-4f4a-9b5e-5d1c2f3a4b6c"
@@ -54,7 +54,7 @@ async def test_figures_are_affirmed_by_a_short_form(scene: Scene, named: str):
         is_known = named == short_form(UUID)
         assert (statuses(scene.sp2)[-1] == "MAGR") is is_known
         with seen(scene.sp2) as view:
-            assert bool(trades_of(view, named)) is is_known
+            assert bool(find_trade_ids(view, named)) is is_known
         assert ("does not identify exactly one message" in heard(scene.sp2, "iso")[-1]) is not is_known
 
 

@@ -4,19 +4,19 @@ import re
 from pathlib import Path
 
 import pytest
-from beside import seen
-from founding import INVESTOR, SERVED, founded
 from memory_ledger import MemoryLedger
 from messages import report
-from mt_words import affirmation, allocation, cancelled, confirmation, execution, status, told
-from native_words import heard, response, split, statuses
+from mt_messages import affirmation, allocation, cancelled, confirmation, execution, status, told
+from native_messages import heard, response, split, statuses
+from network_setup import INVESTOR, SERVED, founded
 from scene import Scene, in_folder, running
+from store_reader import seen
 
-from adapters.mapping.short_references import alias_of
-from node.api.submissions import submission_shown
-from node.inspection.status import status_of
+from adapters.mapping.short_references import make_alias
+from node.api.submissions import find_submission
+from node.inspection.status import read_node_status
 from node.inspection.trade_trace import trace
-from node.inspection.trades import trades_of
+from node.inspection.trades import find_trade_ids
 
 UUID = "0d5bd6c5-4f0c-4f4a-9b5e-5d1c2f3a4b6c"
 
@@ -71,10 +71,10 @@ async def test_a_broker_on_fix_and_a_manager_on_mt(scene: Scene):
         await scene.settled()
         assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == "MAGR"
         with seen(scene.sp2) as view:
-            assert len(trades_of(view, names[0])) == len(trades_of(view, "A-3")) == 1
+            assert len(find_trade_ids(view, names[0])) == len(find_trade_ids(view, "A-3")) == 1
             lost = {loss for said in trace(view, UUID).messages for d in said.deliveries for loss in d.lost}
-        parts = [(f"{UUID}/{number}", alias_of(UUID, number)) for number in (1, 2)]
-        short = [(UUID, alias_of(UUID)), *parts]
+        parts = [(f"{UUID}/{number}", make_alias(UUID, number)) for number in (1, 2)]
+        short = [(UUID, make_alias(UUID)), *parts]
         [order] = [loss for loss in lost if loss.text.startswith("is left out")]  # nobody knows its alias
         assert order.value == UUID
         told_as = {(loss.value, loss.text) for loss in lost - {order}}
@@ -257,10 +257,10 @@ async def test_a_rejected_message_of_a_file_is_not_on_its_way(scene: Scene):
             states = {name: one.arrivals[0].state for name, [one] in said.items()}
             assert states == {"C-1": "ordered", "C-2": "answered"}
             for name, [one] in said.items():
-                shown = submission_shown(view, "mt-broker", one.source)
+                shown = find_submission(view, "mt-broker", one.source)
                 assert shown is not None
                 assert shown.state == states[name]
-            found = status_of(view)
+            found = read_node_status(view)
             assert (found.arrivals, found.refused_among_ordered) == ({"ordered": 1}, 1)
 
 

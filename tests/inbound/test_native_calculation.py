@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from memory_ledger import MemoryLedger
 from messages import report
-from native_words import accepted, claim, heard, instruction, response, split, statuses
+from native_messages import accepted, claim, heard, instruction, response, split, statuses
 from scene import Scene, in_folder, running
 
 COMMISSION = {"tariffs": ({"bands": ({"rate": "0.0010"},)},)}

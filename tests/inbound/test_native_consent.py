@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from memory_ledger import MemoryLedger
 from messages import fix, report
-from native_words import (
+from native_messages import (
     affirmed,
     amended,
     broker_cancellation,

@@ -5,10 +5,10 @@ import tomllib
 from pathlib import Path
 
 import pytest
-from own_pages import PAGES, played, same
+from json_xml_pages import PAGES, played, same
 
 from adapters.catalog import FORMATS
-from adapters.mapping.paths import first, parse_path
+from adapters.mapping.paths import get_first, parse_path
 
 TEXTS = {page.stem: (page.parents[1] / page.name).read_text(encoding="utf-8") for page in PAGES}
 """The pages that describe the formats."""
@@ -18,7 +18,7 @@ SHOWN = {page: page.read_text(encoding="utf-8") for page in PAGES}
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 async def test_the_conversation_of_the_page(page: Path, tmp_path: Path):
-    """`own_pages.py` writes it."""
+    """`json_xml_pages.py` writes it."""
     text = SHOWN[page]
     assert same(await played(text, tmp_path, PAGES[page])) == same(text)
 
@@ -36,4 +36,4 @@ def test_the_places_of_the_page(kind: str):
     message = codec.decode(document[1].encode())[0]
     rows = re.findall(r"^\| `([^`]+)` \| `([^`]+)` \|", TEXTS[kind], re.MULTILINE)
     assert len(rows) > 5
-    assert {place: first(message.fields, parse_path(place)) for place, _ in rows} == dict(rows)
+    assert {place: get_first(message.fields, parse_path(place)) for place, _ in rows} == dict(rows)

@@ -7,17 +7,17 @@ from itertools import permutations
 from pathlib import Path
 
 import pytest
-from founding import client
 from memory_ledger import MemoryLedger
+from network_setup import client
 from scene import Scene, in_folder, running, until
 
-from adapters.format import Decoded
+from adapters.format import NativeMessage
 from adapters.mapping.rules import PartsRule
 from canonical.submission import SUBMISSION
-from node.inbound import gathering
-from node.inbound.multipart import place_of_part
-from node.inspection.status import status_of
-from node.inspection.view import View
+from node.inbound import part_assembly
+from node.inbound.multipart import locate_numbered_part
+from node.inspection.status import read_node_status
+from node.inspection.store_reader import StoreReader
 from node.store.connections import connect
 from node.store.store import STORE_FILE
 
@@ -27,7 +27,7 @@ GOLDEN = Path(__file__).parents[1] / "golden" / "iso20022"
 @pytest.fixture
 def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Scene:
     """The SP of a manager that sends setr.027 messages, alone. Funds wait for their block's however long."""
-    monkeypatch.setattr(gathering, "HEAD_SECONDS", 3600)
+    monkeypatch.setattr(part_assembly, "HEAD_SECONDS", 3600)
     made = in_folder(tmp_path, MemoryLedger(), {"sp2": ["iso"]})
     del made.nodes["sp1"], made.nodes["sp3"]
     return made
@@ -36,7 +36,7 @@ def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Scene:
 @pytest.fixture
 def soon(scene: Scene, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: ARG001 - after it
     """Funds do not wait for the message about their block."""
-    monkeypatch.setattr(gathering, "HEAD_SECONDS", 0)
+    monkeypatch.setattr(part_assembly, "HEAD_SECONDS", 0)
 
 
 def head(name: str = "K1") -> bytes:
@@ -321,7 +321,7 @@ async def test_funds_without_a_message_about_the_block(scene: Scene):
         missing = [text for name, status, text in heard(scene) if (name, status) == ("K2-2", "PdgPrcg")]
         assert missing == ["K2 still waits for the block's own message, and part 1 of 2"]
         with closing(connect(scene.sp2.folder / STORE_FILE, "ro")) as connection:
-            status = status_of(View(scene.sp2.settings, scene.sp2.network, connection))
+            status = read_node_status(StoreReader(scene.sp2.settings, scene.sp2.network, connection))
         assert any("iso has not sent all messages of K2" in text for text in status.findings)
 
 
@@ -346,7 +346,7 @@ PLACES = [
 @pytest.mark.parametrize(("fields", "expected"), PLACES)
 def test_a_part_says_where_it_belongs(fields: dict[str, object], expected: tuple[int, int] | None):
     """Counts that are none, or beyond any message, neither hold anything nor stop the node."""
-    place = place_of_part("client", "mapping", RULE, Decoded("m", fields))
+    place = locate_numbered_part("client", "mapping", RULE, NativeMessage("m", fields))
     assert (place and (place.number, place.total)) == expected
 
 

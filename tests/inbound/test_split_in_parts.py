@@ -4,11 +4,11 @@ import re
 from pathlib import Path
 
 import pytest
-from founding import SERVED, founded
 from memory_ledger import MemoryLedger
 from messages import report
-from mt_words import affirmation, allocation, cancelled, confirmation, told
-from native_words import cancellation, heard, split, statuses
+from mt_messages import affirmation, allocation, cancelled, confirmation, told
+from native_messages import cancellation, heard, split, statuses
+from network_setup import SERVED, founded
 from scene import Scene, in_folder, running
 
 

@@ -6,22 +6,22 @@ from io import StringIO
 from pathlib import Path
 
 import pytest
-from beside import seen
-from founding import BROKER, SERVED, client, founded
 from memory_ledger import MemoryLedger
 from messages import fix, report
-from mt_words import affirmation
-from native_words import heard, response, split, statuses
+from mt_messages import affirmation
+from native_messages import heard, response, split, statuses
+from network_setup import BROKER, SERVED, client, founded
 from rich.console import Console
 from scene import Node, Scene, in_folder, running
+from store_reader import seen
 
-from node.clients.canonical_client import client_of
+from node.clients.canonical_client import build_client
 from node.commands.market_clock import MarketClock
-from node.commands.status import show
-from node.commands.trace_answer import print_answer, print_course
-from node.commands.trades import trade_table
-from node.inspection.status import status_of
-from node.inspection.trace_parts import Trace
+from node.commands.status import print_status
+from node.commands.trace_summary import print_timeline, print_trace_summary
+from node.commands.trades import build_trade_table
+from node.inspection.status import read_node_status
+from node.inspection.trace_models import Trace
 from node.inspection.trade_trace import trace
 from node.inspection.trades import list_trades
 from node.setup.settings import SettingsError
@@ -47,7 +47,7 @@ class Ears:
         self._clients: dict[str, Node] = {"broker": scene.sp1, "iso": scene.sp2, "bank": scene.sp2}
         self._heard = dict.fromkeys(self._clients, 0)
 
-    async def news(self) -> dict[str, str]:
+    async def wait_for_change(self) -> dict[str, str]:
         """By client, once the nodes have nothing more to do."""
         await self._scene.settled()
         every = {name: heard(node, name) for name, node in self._clients.items()}
@@ -61,8 +61,8 @@ CLOCK = MarketClock("Asia/Tokyo")
 
 def answered(console: Console, found: Trace) -> None:
     """As `yakujo trace` does."""
-    print_answer(console, found, {})
-    print_course(console, found, CLOCK)
+    print_trace_summary(console, found, {})
+    print_timeline(console, found, CLOCK)
 
 
 def shown(node: Node, reference: str) -> dict[str, str]:
@@ -70,8 +70,8 @@ def shown(node: Node, reference: str) -> dict[str, str]:
     told = {}
     with seen(node) as view:
         for name, to in (
-            ("trades", lambda console: console.print(trade_table(list_trades(view)))),
-            ("status", lambda console: show(status_of(view), CLOCK, console)),
+            ("trades", lambda console: console.print(build_trade_table(list_trades(view)))),
+            ("status", lambda console: print_status(read_node_status(view), CLOCK, console)),
             ("trace", lambda console: answered(console, trace(view, reference))),
         ):
             to(console := Console(file=StringIO(), width=400))
@@ -85,7 +85,7 @@ async def test_a_trade_is_whole_once_it_affirms(tmp_path: Path):
         ears = Ears(scene)
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.sp2.arrives("iso", split("block-and-two-funds"))
-        agreed = await ears.news()
+        agreed = await ears.wait_for_change()
         assert {name: "waits for the trust bank" in told for name, told in agreed.items()} == dict.fromkeys(
             agreed, True
         )
@@ -99,14 +99,14 @@ async def test_a_trade_is_whole_once_it_affirms(tmp_path: Path):
         refusal = response("T-1", "NAFI", ExctgPtyTxId="B-1/2")
         reason = b"</AffirmSts><AddtlRsnInf>no mandate</AddtlRsnInf>"
         await scene.sp2.arrives("bank", refusal.replace(b"</AffirmSts>", reason))
-        refused = await ears.news()
+        refused = await ears.wait_for_change()
         assert {name: "trust bank no mandate" in told for name, told in refused.items()} == dict.fromkeys(
             refused, True
         )
         assert "|573=1|" in refused["broker"]
 
         await scene.sp2.arrives("bank", response("T-2", "AFFI", ExctgPtyTxId="B-1"))
-        whole = await ears.news()
+        whole = await ears.wait_for_change()
         assert "|573=0|" in whole["broker"]
         assert "trust bank affirmation T-2" in shown(scene.sp2, "T-2")["trace"]
         assert whole["iso"].count("<Mtchd") == 3
@@ -204,4 +204,4 @@ def test_it_is_an_asset_managers():
     """Whoever sets up its file learns so from `yakujo check`, and not from rejections later."""
     said = {**BANKS["fix"], "drop_copy": "agreed", "institution": BROKER}
     with pytest.raises(SettingsError, match="affirms for an asset manager"):
-        client_of(client("fix", **said), founded(SERVED), None)
+        build_client(client("fix", **said), founded(SERVED), None)

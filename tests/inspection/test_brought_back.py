@@ -5,9 +5,9 @@ from pathlib import Path
 from memory_ledger import MemoryLedger
 from scene import in_folder, running
 
-from node.inspection.status import status_of
-from node.inspection.view import View
-from node.setup.data_folder import alone
+from node.inspection.status import read_node_status
+from node.inspection.store_reader import StoreReader
+from node.setup.data_folder import lock_data_folder
 
 
 async def test_status_names_the_step_that_comes_before_the_start(tmp_path: Path):
@@ -15,11 +15,11 @@ async def test_status_names_the_step_that_comes_before_the_start(tmp_path: Path)
     async with running(in_folder(tmp_path, MemoryLedger())) as scene:
         await scene.settled()
         node = scene.sp1
-        view = View(node.settings, node.network, node.reading())
+        view = StoreReader(node.settings, node.network, node.reading())
         try:
-            assert "run `yakujo restore` before `yakujo run`" in status_of(view).findings[0]
-            with alone(node.folder):
+            assert "run `yakujo restore` before `yakujo run`" in read_node_status(view).findings[0]
+            with lock_data_folder(node.folder):
                 pass  # as `yakujo restore` does
-            assert status_of(view).findings[0] == "the node does not run: start it with `yakujo run`"
+            assert read_node_status(view).findings[0] == "the node does not run: start it with `yakujo run`"
         finally:
             view.connection.close()

@@ -11,9 +11,9 @@ import pytest
 from fix_peers import fix_text
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
-from node.daemon.preflight import enough_processors
-from node.inspection.trade_trace import NotFoundError, trace
-from node.inspection.view import reading
+from node.daemon.preflight import check_processors
+from node.inspection.store_reader import open_reader
+from node.inspection.trade_trace import TraceNotFoundError, trace
 from node.replica.replica import head
 from node.setup.data_folder import is_running
 from node.setup.settings import load_settings
@@ -57,7 +57,7 @@ def test_check_tells_of_more_processes_than_processors(node: Daemon):
     settings = load_settings(node.folder / "node.toml")
     [found] = [check for check in as_data("check", node.folder) if check["subject"] == "processes"]
     assert (found["verdict"], found["text"].partition(" ")[0]) == ("ok", "1")
-    assert "leave it out" in enough_processors(settings.model_copy(update={"processes": 64}), 2).text
+    assert "leave it out" in check_processors(settings.model_copy(update={"processes": 64}), 2).text
 
 
 def test_status_tells_that_all_is_well(node: Daemon):
@@ -299,12 +299,12 @@ def test_two_nodes_on_one_store_are_refused(node: Daemon):
 def test_inspection_is_a_library(node: Daemon):
     """What the commands print is there for programs too."""
     settings = load_settings(node.folder / "node.toml")
-    with reading(settings) as view:
+    with open_reader(settings) as view:
         assert head(view.connection).size >= 3
         assert trace(view, TRADE).trades[0].status == "MAGR"
-        with pytest.raises(NotFoundError, match="give a reference"):
+        with pytest.raises(TraceNotFoundError, match="give a reference"):
             trace(view, " ")
-        with pytest.raises(NotFoundError):
+        with pytest.raises(TraceNotFoundError):
             trace(view, "nothing")
 
 

@@ -5,9 +5,9 @@ from io import StringIO
 from rich.console import Console
 
 from node.commands import decisions, members
-from node.governance.decisions import Decisions, DecisionShown, WordShown
-from node.governance.membership import DelegationShown, InstitutionShown, Membership, MemberShown
-from node.register.proposals import State
+from node.governance.decisions import ApprovalInfo, DecisionReport, ProposalInfo
+from node.governance.membership import DelegationInfo, InstitutionInfo, MemberInfo, Membership
+from node.register.proposals import ProposalState
 
 KEY = "88d6645ca0d329f0c6518345aafa3c29"
 LEI = "YAKUJOTRIALFUNDS0017"
@@ -26,43 +26,45 @@ def seen(console: Console) -> str:
 
 
 def test_a_proposal_names_the_whole_fingerprint():
-    one = DecisionShown(
+    one = ProposalInfo(
         id="34848792d75e" * 5,
         kind="admit_member",
         act=f"admit sp4 with the key {KEY}",
-        said=tuple(WordShown(by=f"sp{number}", position=1000 + number) for number in (1, 2, 3)),
+        said=tuple(ApprovalInfo(by=f"sp{number}", position=1000 + number) for number in (1, 2, 3)),
         needed=4,
-        state=State.PENDING,
+        state=ProposalState.PENDING,
         ended=None,
         effective_from=None,
     )
     console = narrow()
-    decisions.show(Decisions(decisions=(one,), contracts=(), installed={}, quorums={}, deadlines=()), console)
+    decisions.print_decisions(
+        DecisionReport(decisions=(one,), contracts=(), installed={}, quorums={}, deadlines=()), console
+    )
     text = seen(console)
     assert KEY in text
     assert "pending: 3 of 4" in text
 
 
 def test_a_list_of_members_names_whole_leis_and_fingerprints():
-    institution = InstitutionShown(
+    institution = InstitutionInfo(
         lei=LEI,
         name="Example Asset Management",
         role="investor",
         identity=KEY[::-1],
         next_number=12,
-        delegations=tuple(DelegationShown(sp=f"sp{number}", until=None) for number in (2, 3, 4)),
+        delegations=tuple(DelegationInfo(sp=f"sp{number}", until=None) for number in (2, 3, 4)),
     )
     found = Membership(
         name="example",
         network="0" * 64,
         size=1,
-        members=(MemberShown(sp="sp4", key=KEY, bic=None, acts_for=(LEI,)),),
+        members=(MemberInfo(sp="sp4", key=KEY, bic=None, acts_for=(LEI,)),),
         institutions=(institution,),
         pending=(),
         history=(),
     )
     console = narrow()
-    members.show(found, console)
+    members.print_membership(found, console)
     text = seen(console)
     assert KEY in text
     assert KEY[::-1] in text

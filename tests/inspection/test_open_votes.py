@@ -2,29 +2,29 @@
 
 import datetime
 
-from acts import admit
-from founding import network
+from governance_acts import admit
+from network_setup import network
 
-from node.inspection.members import open_votes
+from node.inspection.members import list_open_votes
 from node.network.act import RemoveMember
-from node.register.register import Register
+from node.register.state import NetworkState
 
 DAY = datetime.date(2026, 11, 20)
 
 
 def test_what_others_have_voted_for_waits_for_this_member():
-    register = Register(network())
+    register = NetworkState(network())
     register.apply("sp1", RemoveMember(sp="sp3"), 4, DAY)
-    [told] = open_votes(register, "sp2")
+    [told] = list_open_votes(register, "sp2")
     assert told.endswith(": remove sp3, wanted by sp1")
     assert register.proposals.open[0].id.startswith(told.partition(":")[0])
-    assert list(open_votes(register, "sp1")) == []
+    assert list(list_open_votes(register, "sp1")) == []
 
 
 def test_nobody_is_asked_about_what_is_decided_or_as_a_stranger():
-    register = Register(network())
+    register = NetworkState(network())
     register.apply("sp1", admit("sp4", 1), 4, DAY)
-    assert list(open_votes(register, "sp4")) == []
-    assert len(list(open_votes(register, "sp3"))) == 1
+    assert list(list_open_votes(register, "sp4")) == []
+    assert len(list(list_open_votes(register, "sp3"))) == 1
     register.apply("sp2", admit("sp4", 1), 5, DAY)
-    assert list(open_votes(register, "sp3")) == []
+    assert list(list_open_votes(register, "sp3")) == []

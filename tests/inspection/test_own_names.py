@@ -4,7 +4,7 @@ from pathlib import Path
 
 from memory_ledger import MemoryLedger
 from messages import report
-from native_words import affirmed, amended, broker_cancellation, instruction, taken
+from native_messages import affirmed, amended, broker_cancellation, instruction, taken
 from page_views import sources_of, viewing
 from scene import Scene, in_folder, running
 

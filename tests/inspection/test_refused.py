@@ -9,7 +9,7 @@ from messages import block, file
 from page_views import sources_of
 from scene import in_folder, running
 
-from node.inspection.refused import refused_messages
+from node.inspection.rejections import list_rejected_messages
 
 
 @pytest.mark.asyncio
@@ -23,7 +23,7 @@ async def test_a_file_that_is_sent_again_is_listed_under_its_own_name(tmp_path: 
         async with sources_of(scene.sp2) as (sources, _):
 
             async def listed(find: str | None) -> list[str]:
-                found = await sources.ask(lambda store, _: refused_messages(store, None, find, 10))
+                found = await sources.ask(lambda store, _: list_rejected_messages(store, None, find, 10))
                 return [one.came_as for one in found]
 
             assert await listed(None) == ["second.csv", "first.csv"]

@@ -6,17 +6,17 @@ from io import StringIO
 from pathlib import Path
 
 import pytest
-from beside import seen
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from native_words import affirmed
+from native_messages import affirmed
 from rich.console import Console
 from scene import in_folder, running, until
+from store_reader import seen
 
 from node.commands.market_clock import MarketClock
-from node.commands.trace_answer import print_answer, print_course
+from node.commands.trace_summary import print_timeline, print_trace_summary
 from node.commands.trades import print_trades
-from node.inspection.trade_trace import NotFoundError, trace
+from node.inspection.trade_trace import TraceNotFoundError, trace
 from node.inspection.trades import list_trades
 
 TOKYO = MarketClock("Asia/Tokyo")
@@ -35,8 +35,8 @@ async def test_a_trade_that_differs_is_explained_first(tmp_path: Path):
             print_trades(narrow, rows)
             listed = narrow.file.getvalue().splitlines()
             found = trace(view, reference)
-            print_answer(narrow, found, {})
-            print_course(narrow, found, TOKYO)
+            print_trace_summary(narrow, found, {})
+            print_timeline(narrow, found, TOKYO)
             told = narrow.file.getvalue().splitlines()[len(listed) :]
     assert listed[0].startswith(f"{row.trade}  MISM  buy ")
     assert any(reference in line for line in listed)
@@ -60,7 +60,7 @@ async def test_a_trade_without_a_counterpart_names_the_one_that_was_meant(tmp_pa
         await scene.settled()
         narrow = Console(file=StringIO(), width=80, force_terminal=True, color_system=None)
         with seen(scene.sp2) as view:
-            print_answer(narrow, trace(view, "A1"), {})
+            print_trace_summary(narrow, trace(view, "A1"), {})
         told = " ".join(narrow.file.getvalue().split())
     assert "probably meant B1, which fits in all but client_order: broker T1, investor T7" in told
 
@@ -76,10 +76,10 @@ async def test_a_message_that_waits_for_the_ledger_is_found(tmp_path: Path):
         await until(lambda: scene.sp1.rows("SELECT 1 FROM outbox WHERE kind = 'submission'"))
         with seen(scene.sp1) as view:
             found = trace(view, "B1")
-            with pytest.raises(NotFoundError):
+            with pytest.raises(TraceNotFoundError):
                 trace(view, "B")
-        print_answer(narrow, found, {})
-        print_course(narrow, found, TOKYO)
+        print_trace_summary(narrow, found, {})
+        print_timeline(narrow, found, TOKYO)
         ledger.available = True
         await scene.settled()
     told = " ".join(narrow.file.getvalue().split())
@@ -98,8 +98,8 @@ async def test_an_answer_without_a_reference_is_called_by_what_it_answers(tmp_pa
         await scene.settled()
         with seen(scene.sp2) as view:
             found = trace(view, "B-1")
-            print_answer(narrow, found, {})
-            print_course(narrow, found, TOKYO)
+            print_trace_summary(narrow, found, {})
+            print_timeline(narrow, found, TOKYO)
     told = " ".join(narrow.file.getvalue().split())
     assert "an answer without a reference" in told
     assert "affirmation of B-1" in told

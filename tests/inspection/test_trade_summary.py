@@ -6,22 +6,22 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from founding import BROKER, INVESTOR, network
-from told_days import Days, calculated, noticed
+from network_setup import BROKER, INVESTOR, network
+from trade_days import TradeDays, calculated, noticed
 
 from canonical.result import TradeStatus
-from node.api.shown_trades import TradeShown
-from node.api.trades import trade_shown
-from node.clients.reading_rights import Right, Rights
+from node.api.trade_models import TradeShown
+from node.api.trades import load_trade_details
+from node.clients.permissions import AccessRights, Permission
 from node.history.trade_results import has_changed_since
+from node.inspection.store_reader import StoreReader
 from node.inspection.trades import list_trades
-from node.inspection.view import View
 from node.setup.settings import ExternalLedger, NodeSettings
+from node.store.archived_days import read_store
 from node.store.connections import connect
-from node.store.sealed_days import read_store
 from node.store.store import STORE_FILE
 from node.trade_index.index import TradeIndex
-from node.trade_index.listing import trade_in_store
+from node.trade_index.row_conversion import read_indexed_trade
 from node.trade_index.trades import IndexedTrade
 
 OTHER_FIGURES = ("F1 20000 commission=50000", "F2 10000")
@@ -33,7 +33,7 @@ class OneTrade:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.days = Days(folder / STORE_FILE)
+        self.days = TradeDays(folder / STORE_FILE)
         self.days._contract.contract = "matching/3"
 
     def say(self, sender: str, *messages: dict[str, Any]) -> int:
@@ -46,21 +46,21 @@ class OneTrade:
         return position
 
     @contextmanager
-    def view(self) -> Iterator[View]:
+    def view(self) -> Iterator[StoreReader]:
         """Open the store for reading."""
         nowhere = ExternalLedger(kind="external", servers=("-",), user="-", password_file=Path("/unused"))
         settings = NodeSettings(sp="sp1", data_folder=self.folder, ledger=nowhere)
         with closing(read_store(self.days.path)) as connection:
-            yield View(settings, network(), connection)
+            yield StoreReader(settings, network(), connection)
 
     def read(self) -> tuple[TradeShown, IndexedTrade]:
         """Return the trade from the API and the index, having checked that all readers agree."""
         with self.view() as view, TradeIndex(self.folder) as index:
             (row,) = list_trades(view)
-            shown = trade_shown(view, Rights("client", BROKER, frozenset(Right)), row.trade)
+            shown = load_trade_details(view, AccessRights("client", BROKER, frozenset(Permission)), row.trade)
             index.catch_up(view, 60)
-            (indexed,) = index.of_day(BROKER, row.trade_date, only_open=False)
-            assert trade_in_store(view.connection, row.trade) == indexed
+            (indexed,) = index.list_day(BROKER, row.trade_date, only_open=False)
+            assert read_indexed_trade(view.connection, row.trade) == indexed
         for name in ("status", "funds_matched", "funds_total", "changed"):
             assert getattr(row, name) == getattr(shown.trade, name) == getattr(indexed, name)
         assert (row.block, row.differing) == (shown.trade.block, shown.trade.differing)
@@ -70,7 +70,7 @@ class OneTrade:
         """Return whether the index lists the trade among those that would not settle."""
         _, indexed = self.read()
         with TradeIndex(self.folder) as index:
-            return bool(index.failing(BROKER, indexed.trade_date))
+            return bool(index.list_failing(BROKER, indexed.trade_date))
 
 
 @pytest.fixture

@@ -5,18 +5,18 @@ from pathlib import Path
 from sqlite3 import Connection
 from typing import Any
 
-import judging
+import inline_workers
 import pytest
 from custodians import custodian_settings
-from founding import BROKER, INVESTOR, RIVAL, client
-from judging import WorkerHere, judged_by
+from inline_workers import InlineWorker, judged_by
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from native_words import broker_cancellation
+from native_messages import broker_cancellation
+from network_setup import BROKER, INVESTOR, RIVAL, client
 from scene import Node, Scene, in_folder, running
 
-from node.publishing import flights
-from node.replica import looking_ahead
+from node.publishing import block_builder
+from node.replica import lookahead
 from node.replica.replica import Replica
 
 SERVED = {"sp1": (BROKER, INVESTOR), "sp2": (INVESTOR, RIVAL), "sp3": (BROKER, INVESTOR, RIVAL)}
@@ -62,8 +62,8 @@ class StoredLate:
 @pytest.fixture
 def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Scene:
     """The investor can turn to a second SP. Its custodian hears through the first, a third party at once."""
-    monkeypatch.setattr(looking_ahead, "WORTH_JUDGING", 1)
-    monkeypatch.setattr(flights, "WORTH_A_SECOND", 1)
+    monkeypatch.setattr(lookahead, "WORTH_JUDGING", 1)
+    monkeypatch.setattr(block_builder, "WORTH_A_SECOND", 1)
     made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["investor", "rival"]}, SERVED)
     custodian = custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR)
     hears = client("fix", drop_copy=True, reads={}, copies={"confirmation": "AK"})
@@ -106,7 +106,7 @@ async def test_all_nodes_come_to_the_same(
         assert stored_late is None or stored_late.ahead
 
 
-class MortalJudge(WorkerHere):
+class MortalJudge(InlineWorker):
     """Ends whenever it has decided a lot; another one takes its place, which knows nothing of it."""
 
     async def ask(self, question: object) -> object:
@@ -114,16 +114,16 @@ class MortalJudge(WorkerHere):
         answer = await super().ask(question)
         self._made.close()
         self._made = None
-        self.begun += 1
+        self.start_count += 1
         return answer
 
 
-@pytest.mark.parametrize("judge", [WorkerHere, MortalJudge])
+@pytest.mark.parametrize("judge", [InlineWorker, MortalJudge])
 async def test_what_comes_at_once_is_decided_ahead(
-    scene: Scene, monkeypatch: pytest.MonkeyPatch, judge: type[WorkerHere]
+    scene: Scene, monkeypatch: pytest.MonkeyPatch, judge: type[InlineWorker]
 ) -> None:
     """Both sides of a trade stand in blocks of which the store has neither when judges decide the second."""
-    monkeypatch.setattr(judging, "WorkerHere", judge)
+    monkeypatch.setattr(inline_workers, "InlineWorker", judge)
     stored_late, numbers = StoredLate(monkeypatch), range(24)
     async with running(scene):
         for number in numbers:

@@ -7,29 +7,29 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from forging import applied, day_secret, for_both, forged
-from founding import INVESTOR, client, keys_of
-from judging import judged_by
+from forged_blocks import applied, day_secret, for_both, forged
+from inline_workers import judged_by
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import INVESTOR, client, keys_of
 from releases import Clock, finality, kinds
 from scene import PACE, Node, Scene, in_folder, running, until
 
-from node.clients.canonical_client import client_of
-from node.contracts.attestation import attestation
+from node.clients.canonical_client import build_client
+from node.contracts.attestation import build_attestation
 from node.contracts.identity import contract_id
-from node.daemon.workers import Workers
+from node.daemon.workers import NodeWorkers
 from node.keys.keyring import KeyRing
 from node.keys.node_keys import NodeKeys
 from node.ledger.entry import EntryKind
 from node.network.network_file import Network
-from node.outbound.deliveries import Deliveries
-from node.publishing import flights
-from node.register.register import Register
-from node.replica import looking_ahead
-from node.replica.application import Handlers
-from node.replica.assembly import handlers_for
-from node.sealing.sealing import seal
+from node.outbound.deliveries import DeliveryRouter
+from node.publishing import block_builder
+from node.register.state import NetworkState
+from node.replica import lookahead
+from node.replica.assembly import build_handlers
+from node.replica.entry_applier import EntryHandlers
+from node.sealing.cipher import encrypt_entry
 from node.setup.settings import NodeSettings
 
 CONTRACT = contract_id("matching/1")
@@ -38,8 +38,8 @@ COUNTS = [0, 1, 2]
 
 @pytest.fixture(autouse=True)
 def _judges_decide_all(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(looking_ahead, "WORTH_JUDGING", 1)
-    monkeypatch.setattr(flights, "WORTH_A_SECOND", 1)
+    monkeypatch.setattr(lookahead, "WORTH_JUDGING", 1)
+    monkeypatch.setattr(block_builder, "WORTH_A_SECOND", 1)
 
 
 @pytest.fixture(params=COUNTS)
@@ -61,8 +61,10 @@ async def test_the_first_attestation_of_a_member_counts(scene: Scene) -> None:
         await scene.settled()
         [(position, digest)] = scene.sp1.rows("SELECT position, digest FROM decided")
         for seq, told in enumerate((digest, "0" * 64), 2):
-            said = attestation(CONTRACT, [(position, told)], secret, "sp2", signing)
-            await applied(scene, forged("sp2", seq, seal(secret, "sp2", said, EntryKind.ATTESTATION)))
+            said = build_attestation(CONTRACT, [(position, told)], secret, "sp2", signing)
+            await applied(
+                scene, forged("sp2", seq, encrypt_entry(secret, "sp2", said, EntryKind.ATTESTATION))
+            )
         assert scene.sp1.rows("SELECT finality FROM decided") == [("final",)]
         assert scene.sp1.alarms() == {}
 
@@ -83,9 +85,9 @@ async def test_what_does_not_count_stands_between_what_does(scene: Scene) -> Non
         await applied(other, forged("sp2", 1, for_both(secret)))
         await other.sp1.arrives("broker", report("B-1"))
         await other.settled()
-        broken = replace(seal(secret, "sp2", investor), entry_id=bytes(16))
-        words = [seal(secret, "sp2", text) for text in (b"{}", broker, investor)]
-        no_attestation = seal(secret, "sp2", b"{}", EntryKind.ATTESTATION)
+        broken = replace(encrypt_entry(secret, "sp2", investor), entry_id=bytes(16))
+        words = [encrypt_entry(secret, "sp2", text) for text in (b"{}", broker, investor)]
+        no_attestation = encrypt_entry(secret, "sp2", b"{}", EntryKind.ATTESTATION)
         await applied(other, forged("sp2", 2, broken, words[0], no_attestation, *words[1:]))
         assert other.sp1.rows("SELECT fault FROM said WHERE sp = 'sp2' ORDER BY position") == [
             ("not a submission in canonical form",),
@@ -103,7 +105,7 @@ class SlowJudge:
         self.may_tell.set()
         node.make_workers = self._make
 
-    def _make(self, settings: NodeSettings, network: Network, keys: NodeKeys) -> Workers:
+    def _make(self, settings: NodeSettings, network: Network, keys: NodeKeys) -> NodeWorkers:
         workers = judged_by(1)(settings, network, keys)
         [judge] = workers.judges
         told = judge.ask
@@ -158,11 +160,13 @@ async def test_mappings_that_are_gone_since_the_node_has_read_them(tmp_path: Pat
 async def test_a_client_that_comes_while_a_judge_works(tmp_path: Path) -> None:
     """It hears of what is agreed from then on."""
     scene = in_folder(tmp_path, MemoryLedger())
-    judge, known = SlowJudge(scene.sp2), list[Deliveries]()
+    judge, known = SlowJudge(scene.sp2), list[DeliveryRouter]()
 
-    def make_handlers(sp: str, register: Register, ring: KeyRing, deliveries: Deliveries) -> Handlers:
+    def make_handlers(
+        sp: str, register: NetworkState, ring: KeyRing, deliveries: DeliveryRouter
+    ) -> EntryHandlers:
         known.append(deliveries)
-        return handlers_for(sp, register, ring, deliveries)
+        return build_handlers(sp, register, ring, deliveries)
 
     scene.sp2.make_handlers = make_handlers
     async with running(scene):
@@ -173,6 +177,6 @@ async def test_a_client_that_comes_while_a_judge_works(tmp_path: Path) -> None:
         await judge.has_judged.wait()
         hears = client("fix", drop_copy=True, reads={}, copies={"confirmation": "AK"})
         served = {one.name: one for one in known[0].served.clients}
-        known[0].serve({**served, "fix": client_of(hears, scene.sp2.network, "YKJOJPJT")})
+        known[0].serve({**served, "fix": build_client(hears, scene.sp2.network, "YKJOJPJT")})
         judge.may_tell.set()
         await until(lambda: scene.sp2.rows("SELECT 1 FROM delivery WHERE client = 'fix'"))

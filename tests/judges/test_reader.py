@@ -5,16 +5,16 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from founding import client
-from judging import judged_by
+from inline_workers import judged_by
 from memory_ledger import MemoryLedger
 from messages import fix, report
+from network_setup import client
 from scene import in_folder, running, until
 
 from node.base import worker_process
-from node.inbound import reading_beside
-from node.inbound.plain import Plain
-from node.inbound.processing import MessageProcessor
+from node.inbound import parse_worker_proxy
+from node.inbound.fast_path import UnchangedSubmission
+from node.inbound.processor import MessageProcessor
 
 AFFIRMATION = fix(
     *(("35", "AU"), ("49", "INVESTOR"), ("56", "YAKUJO"), ("34", "1"), ("52", "20261120-06:31:00.000")),
@@ -24,7 +24,7 @@ AFFIRMATION = fix(
 
 async def test_a_message_that_needs_the_store_is_answered(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """An affirmation names a confirmation, which the reader cannot look up."""
-    monkeypatch.setattr(reading_beside, "WORTH_ASKING", 1)
+    monkeypatch.setattr(parse_worker_proxy, "WORTH_ASKING", 1)
     scene = in_folder(tmp_path, MemoryLedger(), {})
     scene.sp2.clients = (client("fix"),)
     scene.sp2.make_workers = judged_by(0, reads=True)
@@ -38,16 +38,16 @@ async def test_a_plain_message_is_rejected_where_there_is_no_room(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
     """The writer has only its bytes, and names it all the same. The one before it is taken."""
-    monkeypatch.setattr(reading_beside, "WORTH_ASKING", 1)
+    monkeypatch.setattr(parse_worker_proxy, "WORTH_ASKING", 1)
     scene, has_room, plain = in_folder(tmp_path, MemoryLedger()), [True], list[bool]()
-    scene.sp1.make_workers, keep = judged_by(0, reads=True), MessageProcessor.keep
+    scene.sp1.make_workers, keep = judged_by(0, reads=True), MessageProcessor.process_batch
 
     def kept(processor: MessageProcessor, connection: Any, read: Any) -> None:
         processor._accepts = lambda: has_room[0]
-        plain.extend(isinstance(item, Plain) for _, items in read for item in items)
+        plain.extend(isinstance(item, UnchangedSubmission) for _, items in read for item in items)
         keep(processor, connection, read)
 
-    monkeypatch.setattr(MessageProcessor, "keep", kept)
+    monkeypatch.setattr(MessageProcessor, "process_batch", kept)
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.settled()
@@ -64,7 +64,7 @@ async def test_a_plain_message_is_rejected_where_there_is_no_room(
 def test_a_node_that_is_killed_in_the_middle_of_a_word_has_ended():
     """Its process ends like it, and reports no fault."""
     said = worker_process._framed("a question")
-    assert worker_process._heard(io.BytesIO(said)) == "a question"
+    assert worker_process._read_frame(io.BytesIO(said)) == "a question"
     for length in range(len(said)):
         with pytest.raises(EOFError):
-            worker_process._heard(io.BytesIO(said[:length]))
+            worker_process._read_frame(io.BytesIO(said[:length]))

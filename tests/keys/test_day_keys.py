@@ -29,7 +29,7 @@ from node.keys.day_keys import (
     new_day_tree,
 )
 from node.keys.errors import KeyFileError, KeyFileMissingError
-from node.keys.file_form import FILE_BYTES_MAX
+from node.keys.file_format import FILE_BYTES_MAX
 from node.keys.files import create_keys, destroy_day, load_keys
 from node.keys.xwing import encryption_key
 
@@ -43,7 +43,7 @@ near_days = st.dates(date(2026, 11, 1), date(2026, 11, 30))  # so that destroyed
 
 def without(tree: DayTree, gone: list[date]) -> DayTree:
     for day in gone:
-        tree = tree.destroyed(day)
+        tree = tree.without_day(day)
     return tree
 
 
@@ -104,19 +104,19 @@ def test_the_first_and_the_last_day() -> None:
     tree = day_tree(ROOT)
     assert date(2149, 6, 6) == LAST_DAY
     assert tree.key(FIRST_DAY).public_bytes != tree.key(LAST_DAY).public_bytes
-    left = tree.destroyed(FIRST_DAY).destroyed(LAST_DAY)
+    left = tree.without_day(FIRST_DAY).without_day(LAST_DAY)
     assert left.key(FIRST_DAY + timedelta(days=1)).public_bytes == tree.key(date(1970, 1, 2)).public_bytes
     for day in (FIRST_DAY - timedelta(days=1), LAST_DAY + timedelta(days=1)):
         assert day not in tree
-        for use in (tree.key, tree.destroyed):
+        for use in (tree.key, tree.without_day):
             with pytest.raises(DayOutOfRangeError, match=str(day)):
                 use(day)
     assert issubclass(DayOutOfRangeError, DayKeyError)
 
 
 def test_a_day_is_destroyed_once() -> None:
-    left = day_tree(ROOT).destroyed(DAY)
-    assert left.destroyed(DAY) is left
+    left = day_tree(ROOT).without_day(DAY)
+    assert left.without_day(DAY) is left
     with pytest.raises(DayDestroyedError):
         NO_DAYS.key(DAY)
 
@@ -253,9 +253,9 @@ def test_a_crash_at_any_step_leaves_whole_keys(tmp_path: Path) -> None:
         command = [sys.executable, "-c", CRASHING, str(folder), str(step), LEI]
         code = subprocess.run(command, check=False, timeout=60).returncode
         after = load_keys(folder, None).institutions[LEI].days
-        assert after in (before, before.destroyed(DAY))
+        assert after in (before, before.without_day(DAY))
         outcomes.add((code, DAY in after))
-        assert destroy_day(folder, LEI, DAY, None) == before.destroyed(DAY)
+        assert destroy_day(folder, LEI, DAY, None) == before.without_day(DAY)
         assert sorted(path.name for path in folder.iterdir()) == [f"{LEI}.key", "sp.key"]
         assert json.loads((folder / f"{LEI}.key").read_text())["owner"] == LEI
         if code == 0:

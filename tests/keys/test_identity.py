@@ -23,11 +23,11 @@ from node.keys.errors import (
 )
 from node.keys.grantee import create_grantee, load_grantee
 from node.keys.identity import create_identity, load_identity, sign_statement, verify_statement
-from node.keys.node_keys import encryption_public_key, signing_public_key, signing_text
+from node.keys.node_keys import format_signing_key, parse_encryption_key, parse_signing_key
 
 LEI, OTHER_LEI = "54930000000000000A01", "54930000000000000C03"
 KEY = Ed25519PrivateKey.from_private_bytes(bytes(range(32)))
-PUBLIC = signing_text(KEY.public_key())
+PUBLIC = format_signing_key(KEY.public_key())
 
 Create, Load = Callable[..., Any], Callable[..., Any]
 KINDS = [
@@ -50,7 +50,7 @@ def test_an_identity_loads_as_it_was_made(tmp_path: Path, protection: bytes | No
     assert card == {"lei": LEI, "identity_key": loaded.public_text}
     assert loaded.lei == made.lei == LEI
     assert loaded.public_text == made.public_text
-    signing_public_key(loaded.public_text)
+    parse_signing_key(loaded.public_text)
     assert repr(loaded) == f"Identity(lei={LEI!r})"
 
 
@@ -61,7 +61,7 @@ def test_a_reader_loads_as_it_was_made(tmp_path: Path, protection: bytes | None)
     card = tomllib.loads((tmp_path / "own" / "reader.toml").read_text())
     assert card == {"name": "Trust-Bank.1", "encryption_key": loaded.encryption.public_text}
     assert loaded.encryption.public_bytes == made.encryption.public_bytes
-    encryption_public_key(card["encryption_key"])
+    parse_encryption_key(card["encryption_key"])
     assert repr(loaded) == "Grantee(name='Trust-Bank.1', encryption=EncryptionKey())"
 
 
@@ -135,7 +135,7 @@ def test_a_signature_is_of_one_statement(statement: bytes, other: bytes) -> None
     signature = sign_statement(KEY, statement)
     assert verify_statement(PUBLIC, statement, signature)
     assert verify_statement(PUBLIC, other, signature) == (other == statement)
-    stranger = signing_text(Ed25519PrivateKey.generate().public_key())
+    stranger = format_signing_key(Ed25519PrivateKey.generate().public_key())
     assert not verify_statement(stranger, statement, signature)
 
 

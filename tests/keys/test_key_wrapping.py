@@ -23,10 +23,10 @@ from node.keys.errors import (
 from node.keys.files import create_keys, destroy_day, load_keys, rewrap
 from node.keys.wrapping import (
     ClearWrapping,
+    KeyWrapping,
     PassphraseWrapping,
     Protection,
-    Wrapping,
-    wrapping_of,
+    make_wrapping,
 )
 
 LEI, OTHER_LEI = "54930000000000000A01", "54930000000000000C03"
@@ -41,7 +41,7 @@ def _cheap_scrypt(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("wrapping", [ClearWrapping(), PassphraseWrapping(OLD)])
-def test_a_wrapping_gives_back_what_it_took(wrapping: Wrapping) -> None:
+def test_a_wrapping_gives_back_what_it_took(wrapping: KeyWrapping) -> None:
     for content in (b"", b"\x00" * 32, os.urandom(100_000)):
         fields = wrapping.closed(LEI, content)
         assert wrapping.opened(LEI, json.loads(json.dumps(fields))) == content
@@ -66,7 +66,7 @@ def test_the_slow_step_is_made_once_per_directory(tmp_path: Path, monkeypatch: p
     monkeypatch.setattr(
         PassphraseWrapping, "_key_of", lambda self, salt: made.append(salt) or slow(self, salt)
     )
-    wrapping = wrapping_of(OLD)
+    wrapping = make_wrapping(OLD)
     load_keys(tmp_path / "keys", wrapping)
     destroy_day(tmp_path / "keys", LEI, DAY, wrapping)
     assert len(made) == 1
@@ -157,7 +157,7 @@ def test_a_half_changed_directory_says_so(
     before = create_keys(folder, [LEI, OTHER_LEI], old)
     real, replaced = key_files.replace, []
 
-    def replace_one(path: Path, owner: str, content: bytes, wrapping: Wrapping) -> None:
+    def replace_one(path: Path, owner: str, content: bytes, wrapping: KeyWrapping) -> None:
         if replaced:
             raise KeyboardInterrupt
         replaced.append(path)

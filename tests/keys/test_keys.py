@@ -23,12 +23,12 @@ from node.keys.files import add_institution, create_keys, load_keys
 from node.keys.node_keys import (
     PublicKeyInvalidError,
     encryption_key,
-    encryption_public_key,
+    format_signing_key,
     new_encryption_key,
-    signing_public_key,
-    signing_text,
+    parse_encryption_key,
+    parse_signing_key,
 )
-from node.sealing.sealing import new_secret, open_secret, seal_secret
+from node.sealing.cipher import decrypt_secret, encrypt_secret, new_secret
 
 LEI, OTHER_LEI = "54930000000000000A01", "54930000000000000C03"
 PASSPHRASE = b"correct horse"
@@ -47,12 +47,12 @@ def test_keys_load_as_they_were_made(tmp_path: Path, passphrase: bytes | None) -
     """A node that restarts is the same member, and can still open what was sealed to it."""
     made = create_keys(tmp_path / "keys", [LEI], passphrase)
     loaded = load_keys(tmp_path / "keys", passphrase)
-    assert signing_text(loaded.signing.public_key()) == signing_text(made.signing.public_key())
+    assert format_signing_key(loaded.signing.public_key()) == format_signing_key(made.signing.public_key())
     before, after = made.institutions[LEI], loaded.institutions[LEI]
     assert after.encryption.public_bytes == before.encryption.public_bytes
-    assert signing_text(after.signing.public_key()) == signing_text(before.signing.public_key())
+    assert format_signing_key(after.signing.public_key()) == format_signing_key(before.signing.public_key())
     assert after.days.key(DAY).public_bytes == before.days.key(DAY).public_bytes
-    assert list(loaded.opening_keys(DAY)) == [LEI]
+    assert list(loaded.decryption_keys(DAY)) == [LEI]
 
 
 @pytest.mark.usefixtures("cheap_scrypt")
@@ -176,14 +176,14 @@ def test_a_damaged_tree_of_days_is_named(tmp_path: Path) -> None:
 def test_a_day_leaves_the_keys_of_a_running_node(tmp_path: Path) -> None:
     """What a node does when a day is destroyed: it goes on with keys that have all but that day."""
     keys = create_keys(tmp_path / "keys", [LEI, OTHER_LEI], None)
-    left = keys.with_days(LEI, keys.institutions[LEI].days.destroyed(DAY))
+    left = keys.with_days(LEI, keys.institutions[LEI].days.without_day(DAY))
     long_lived, other = keys.institutions[LEI].encryption, keys.institutions[OTHER_LEI]
-    assert left.opening_keys(DAY) == {
+    assert left.decryption_keys(DAY) == {
         LEI: [long_lived.private],
         OTHER_LEI: [other.days.key(DAY).private, other.encryption.private],
     }
-    assert len(left.opening_keys(date(2026, 11, 21))[LEI]) == 2
-    assert left.opening_keys(date(1969, 12, 31))[LEI] == [long_lived.private]
+    assert len(left.decryption_keys(date(2026, 11, 21))[LEI]) == 2
+    assert left.decryption_keys(date(1969, 12, 31))[LEI] == [long_lived.private]
 
 
 def test_a_file_under_another_name_is_refused(tmp_path: Path) -> None:
@@ -225,14 +225,14 @@ def test_public_keys_travel_as_text() -> None:
     """What one SP puts into the network file is what the others seal to and check with."""
     key = new_encryption_key()
     secret = new_secret(bytes(32), LEI, OTHER_LEI, date(2026, 11, 20))
-    entry = seal_secret(secret, [encryption_public_key(key.public_text)])
-    assert open_secret(entry, bytes(32), {"own": [key.private]}) is not None
+    entry = encrypt_secret(secret, [parse_encryption_key(key.public_text)])
+    assert decrypt_secret(entry, bytes(32), {"own": [key.private]}) is not None
     with pytest.raises(PublicKeyInvalidError, match="1215 bytes"):
-        encryption_public_key(base64.b64encode(key.public_bytes[1:]).decode())
+        parse_encryption_key(base64.b64encode(key.public_bytes[1:]).decode())
     with pytest.raises(PublicKeyInvalidError, match="ML-KEM"):
-        encryption_public_key(base64.b64encode(b"\xff" * 1216).decode())
+        parse_encryption_key(base64.b64encode(b"\xff" * 1216).decode())
     with pytest.raises(PublicKeyInvalidError, match="base64"):
-        signing_public_key("not base64!")
+        parse_signing_key("not base64!")
 
 
 def test_x_wing_keys_follow_the_draft() -> None:

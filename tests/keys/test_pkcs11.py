@@ -23,7 +23,7 @@ from node.keys.errors import (
 )
 from node.keys.files import add_institution, create_keys, destroy_day, load_keys, rewrap
 from node.keys.identity import create_identity, load_identity
-from node.keys.pkcs11 import TokenPlace, TokenWrapping, make_token_key
+from node.keys.pkcs11 import TokenLocation, TokenWrapping, make_token_key
 
 LEI, OTHER_LEI = "54930000000000000A01", "54930000000000000C03"
 DAY = date(2026, 11, 20)
@@ -38,7 +38,7 @@ LIBRARIES = (
 
 
 @pytest.fixture
-def place(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[TokenPlace]:
+def place(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[TokenLocation]:
     """A token of its own with a wrapping key. YAKUJO_SOFTHSM2: the library, if it is in an unusual place."""
     library = next((Path(path) for path in LIBRARIES if path and Path(path).is_file()), None)
     if library is None:
@@ -54,18 +54,18 @@ def place(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[TokenPlac
     except FileNotFoundError:
         pytest.skip("softhsm2-util is not on the PATH")
     pkcs11.unload(str(library))  # it has read the tokens of an earlier test
-    place = TokenPlace(library, TOKEN, "wrapping", PIN)
+    place = TokenLocation(library, TOKEN, "wrapping", PIN)
     make_token_key(place)
     yield place
     pkcs11.unload(str(library))
 
 
-def changed(place: TokenPlace, **names: str | Path) -> TokenPlace:
+def changed(place: TokenLocation, **names: str | Path) -> TokenLocation:
     kept = {"module": place.module, "token": place.token, "key": place.key, "pin": place.pin}
-    return TokenPlace(**{**kept, **names})
+    return TokenLocation(**{**kept, **names})
 
 
-def test_keys_in_a_token_load_as_they_were_made(place: TokenPlace, tmp_path: Path) -> None:
+def test_keys_in_a_token_load_as_they_were_made(place: TokenLocation, tmp_path: Path) -> None:
     """A node whose keys a security module protects starts, serves one more client, and loses a day."""
     folder = tmp_path / "keys"
     made = create_keys(folder, [LEI], TokenWrapping(place))
@@ -78,7 +78,7 @@ def test_keys_in_a_token_load_as_they_were_made(place: TokenPlace, tmp_path: Pat
     assert DAY not in left
 
 
-def test_a_file_says_which_key_opens_it(place: TokenPlace, tmp_path: Path) -> None:
+def test_a_file_says_which_key_opens_it(place: TokenLocation, tmp_path: Path) -> None:
     made = create_keys(tmp_path / "keys", [], TokenWrapping(place))
     fields = json.loads((tmp_path / "keys" / "sp.key").read_text())
     assert (fields["cipher"], fields["token"], fields["key"]) == ("pkcs11 aes-256-gcm", TOKEN, "wrapping")
@@ -88,7 +88,7 @@ def test_a_file_says_which_key_opens_it(place: TokenPlace, tmp_path: Path) -> No
             load_keys(tmp_path / "keys", wrong)
 
 
-def test_the_key_stays_in_the_token(place: TokenPlace) -> None:
+def test_the_key_stays_in_the_token(place: TokenLocation) -> None:
     """Nobody can take it out, not even with the PIN."""
     pkcs11 = importlib.import_module("pkcs11")
     token = pkcs11.lib(str(place.module)).get_token(token_label=TOKEN)
@@ -103,7 +103,7 @@ def test_the_key_stays_in_the_token(place: TokenPlace) -> None:
         assert list(session.get_objects()) == [], "it shows without a PIN"
 
 
-def test_errors_of_a_token_say_what_to_do(place: TokenPlace, tmp_path: Path) -> None:
+def test_errors_of_a_token_say_what_to_do(place: TokenLocation, tmp_path: Path) -> None:
     folder = tmp_path / "keys"
     create_keys(folder, [], TokenWrapping(place))
     no_library = tmp_path / "softhsm2.conf"
@@ -124,7 +124,7 @@ def test_errors_of_a_token_say_what_to_do(place: TokenPlace, tmp_path: Path) -> 
     load_keys(folder, TokenWrapping(place))
 
 
-def test_another_key_of_the_same_name_is_not_taken(place: TokenPlace, tmp_path: Path) -> None:
+def test_another_key_of_the_same_name_is_not_taken(place: TokenLocation, tmp_path: Path) -> None:
     """A token that was set up anew does not open old files, and says so."""
     folder = tmp_path / "keys"
     create_keys(folder, [], TokenWrapping(place))
@@ -139,14 +139,14 @@ def test_another_key_of_the_same_name_is_not_taken(place: TokenPlace, tmp_path: 
         load_keys(folder, TokenWrapping(place))
 
 
-def test_a_key_is_made_once(place: TokenPlace) -> None:
+def test_a_key_is_made_once(place: TokenLocation) -> None:
     """A second key of the same name would leave open which of them opens a file."""
     with pytest.raises(TokenKeyError, match="already"):
         make_token_key(place)
     make_token_key(changed(place, key="second"))
 
 
-def test_two_keys_of_one_name_are_told(place: TokenPlace, tmp_path: Path) -> None:
+def test_two_keys_of_one_name_are_told(place: TokenLocation, tmp_path: Path) -> None:
     pkcs11 = importlib.import_module("pkcs11")
     token = pkcs11.lib(str(place.module)).get_token(token_label=TOKEN)
     with token.open(rw=True, user_pin=PIN) as session:
@@ -155,7 +155,7 @@ def test_two_keys_of_one_name_are_told(place: TokenPlace, tmp_path: Path) -> Non
         create_keys(tmp_path / "keys", [], TokenWrapping(place))
 
 
-def test_an_altered_file_is_told(place: TokenPlace, tmp_path: Path) -> None:
+def test_an_altered_file_is_told(place: TokenLocation, tmp_path: Path) -> None:
     create_keys(tmp_path / "keys", [], TokenWrapping(place))
     path = tmp_path / "keys" / "sp.key"
     fields = json.loads(path.read_text())
@@ -167,7 +167,7 @@ def test_an_altered_file_is_told(place: TokenPlace, tmp_path: Path) -> None:
         load_keys(tmp_path / "keys", TokenWrapping(place))
 
 
-def test_keys_move_into_a_token_and_to_its_next_key(place: TokenPlace, tmp_path: Path) -> None:
+def test_keys_move_into_a_token_and_to_its_next_key(place: TokenLocation, tmp_path: Path) -> None:
     """From a passphrase into hardware, and later from one key of it to another."""
     folder = tmp_path / "keys"
     second = changed(place, key="second")
@@ -186,7 +186,9 @@ def test_keys_move_into_a_token_and_to_its_next_key(place: TokenPlace, tmp_path:
     assert after.institutions[LEI].days == made.institutions[LEI].days
 
 
-def test_the_token_is_asked_once(place: TokenPlace, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_token_is_asked_once(
+    place: TokenLocation, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """A slow module does not slow down the start of a node with many clients."""
     create_keys(tmp_path / "keys", [LEI, OTHER_LEI], TokenWrapping(place))
     asked = []
@@ -196,7 +198,7 @@ def test_the_token_is_asked_once(place: TokenPlace, tmp_path: Path, monkeypatch:
     assert len(asked) == 1
 
 
-def test_an_identity_can_be_in_a_token(place: TokenPlace, tmp_path: Path) -> None:
+def test_an_identity_can_be_in_a_token(place: TokenLocation, tmp_path: Path) -> None:
     made = create_identity(tmp_path / "own", LEI, TokenWrapping(place))
     assert load_identity(tmp_path / "own", TokenWrapping(place)).public_text == made.public_text
 
@@ -205,8 +207,8 @@ def test_without_the_package_it_is_named(tmp_path: Path, monkeypatch: pytest.Mon
     """Nodes without a token need no python-pkcs11, and those with one hear what to install."""
     monkeypatch.setitem(sys.modules, "pkcs11", None)
     with pytest.raises(TokenLibraryError, match=r"yakujo\[pkcs11\]"):
-        create_keys(tmp_path / "keys", [], TokenWrapping(TokenPlace(tmp_path / "x.so", "t", "k", PIN)))
-    assert PIN not in repr(TokenPlace(tmp_path / "x.so", "t", "k", PIN))
+        create_keys(tmp_path / "keys", [], TokenWrapping(TokenLocation(tmp_path / "x.so", "t", "k", PIN)))
+    assert PIN not in repr(TokenLocation(tmp_path / "x.so", "t", "k", PIN))
 
 
 def test_the_package_is_imported_by_use_alone() -> None:

@@ -18,9 +18,9 @@ from node.ledger.block import (
     Block,
     BlockFault,
     BlockInvalidError,
+    count_fitting_entries,
     head_digest,
     key_id,
-    leading_that_fit,
     open_block,
     sign_block,
 )
@@ -189,7 +189,7 @@ def test_limits_hold_for_writing_and_reading() -> None:
 def test_what_is_said_to_fit_does_fit(lengths: list[int]) -> None:
     """Filling a block from the queue never makes one that cannot be signed."""
     entries = [bytes(length) for length in lengths]
-    count = leading_that_fit(entries)
+    count = count_fitting_entries(entries)
     if count:
         longest = Block(1, NETWORK, "sp1", INTEGER_MAX, INTEGER_MAX, tuple(entries[:count]))
         assert open_block(sign_block(longest, KEY), MEMBERS, NETWORK) == longest
@@ -198,7 +198,7 @@ def test_what_is_said_to_fit_does_fit(lengths: list[int]) -> None:
 
 def test_a_block_is_full_at_a_thousand_entries() -> None:
     """Many small entries are shared out over blocks."""
-    assert leading_that_fit([b"x"] * 5_000) == BLOCK_ENTRIES_MAX
+    assert count_fitting_entries([b"x"] * 5_000) == BLOCK_ENTRIES_MAX
 
 
 def _fault(raw: bytes) -> BlockFault:

@@ -5,7 +5,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from node.base import cbor
 from node.ledger.block import Block, BlockFault, BlockInvalidError, sign_block
-from node.ledger.block_header import Header, claimed_time, open_header, signed_header
+from node.ledger.block_header import BlockHeader, claimed_time, open_header, signed_header
 
 NETWORK = bytes(range(32))
 KEY = Ed25519PrivateKey.from_private_bytes(b"\x01" * 32)
@@ -17,7 +17,7 @@ SIGNED = signed_header(RAW)
 def test_it_says_what_the_block_says():
     header, key = open_header(SIGNED, [OTHER.public_key(), KEY.public_key()])
     digest = header.digest
-    assert header == Header(NETWORK, "sp1", 7, 1_700_000_000_000_000, 2, digest)
+    assert header == BlockHeader(NETWORK, "sp1", 7, 1_700_000_000_000_000, 2, digest)
     assert key == KEY.public_key()
     assert RAW.startswith(b"\x83\x58" + bytes([len(SIGNED)]) + SIGNED)
 

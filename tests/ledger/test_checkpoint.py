@@ -12,20 +12,20 @@ from node.ledger.checkpoint import (
     SIZE_MAX,
     Checkpoint,
     CheckpointInvalidError,
-    Note,
-    NoteInvalidError,
-    cosigned_at,
+    SignedNote,
+    SignedNoteError,
     cosigner,
     decode_note,
     encode_note,
-    member_cosigned_at,
     member_key,
     merge_checkpoints,
     network_origin,
     parse_checkpoint,
+    parse_verifier_key,
     sign_checkpoint,
     sign_text,
-    verifier_key,
+    verify_cosignature,
+    verify_member_cosignature,
 )
 
 NETWORK = bytes(range(32))
@@ -45,7 +45,7 @@ def test_a_checkpoint_reads_as_it_was_signed(size: int, root: bytes, state: byte
     read, [signature] = parse_checkpoint(signed("sp1", checkpoint))
     assert read == checkpoint
     assert cosigner(read, signature) == "sp1"
-    assert member_cosigned_at(read, signature, "sp1", KEYS["sp1"].public_key()) == NOW
+    assert verify_member_cosignature(read, signature, "sp1", KEYS["sp1"].public_key()) == NOW
 
 
 def test_it_has_the_form_of_the_standard():
@@ -56,9 +56,9 @@ def test_it_has_the_form_of_the_standard():
     assert base64.b64decode(lines[2]) == AT.root
     assert lines[3] == f"state {base64.b64encode(AT.state).decode()}"
     assert lines[5].startswith("— yakujo/scene/0001020304050607/sp1 ")
-    key = verifier_key(member_key(ORIGIN, "sp1", KEYS["sp1"].public_key()).text)
+    key = parse_verifier_key(member_key(ORIGIN, "sp1", KEYS["sp1"].public_key()).text)
     note = decode_note(raw)
-    assert cosigned_at(note.text, note.signatures[0], key) == NOW
+    assert verify_cosignature(note.text, note.signatures[0], key) == NOW
 
 
 @pytest.mark.parametrize(
@@ -83,7 +83,9 @@ def test_every_flipped_bit_is_noticed():
 
 def _check(raw: bytes) -> None:
     checkpoint, [signature] = parse_checkpoint(raw)
-    member_cosigned_at(checkpoint, signature, cosigner(checkpoint, signature), KEYS["sp1"].public_key())
+    verify_member_cosignature(
+        checkpoint, signature, cosigner(checkpoint, signature), KEYS["sp1"].public_key()
+    )
 
 
 def test_what_several_nodes_say_alike_becomes_one_note():
@@ -95,7 +97,7 @@ def test_what_several_nodes_say_alike_becomes_one_note():
     assert [cosigner(AT, signature) for signature in signatures] == ["sp1", "sp2", "sp3"]
     for signature in signatures:
         sp = cosigner(AT, signature)
-        assert member_cosigned_at(AT, signature, sp, KEYS[sp].public_key()) == NOW
+        assert verify_member_cosignature(AT, signature, sp, KEYS[sp].public_key()) == NOW
     assert merge_checkpoints([merged, *notes]) == merged
     assert merge_checkpoints([merge_checkpoints(notes[:2]), notes[2], notes[0]]) == merged
 
@@ -130,7 +132,7 @@ def test_a_cosignature_is_its_members_alone():
     checkpoint, [signature] = parse_checkpoint(signed("sp1"))
     for sp, key in (("sp2", "sp1"), ("sp1", "sp2"), ("sp2", "sp2")):
         with pytest.raises(CheckpointInvalidError):
-            member_cosigned_at(checkpoint, signature, sp, KEYS[key].public_key())
+            verify_member_cosignature(checkpoint, signature, sp, KEYS[key].public_key())
 
 
 def test_a_line_of_a_stranger_is_told():
@@ -167,7 +169,7 @@ CUT = base64.b64encode(bytes(31)).decode()
 )
 def test_a_text_of_another_form_is_refused_with_its_reason(text: str, said: str):
     key = KEYS["sp1"]
-    note = encode_note(Note(text, (sign_text(text, "a/sp1", key),)))
+    note = encode_note(SignedNote(text, (sign_text(text, "a/sp1", key),)))
     with pytest.raises(CheckpointInvalidError, match=f"checkpoint refused: .*{said}"):
         parse_checkpoint(note)
 
@@ -180,9 +182,9 @@ def test_lines_out_of_order_twice_or_of_another_type_are_refused():
     text_alone = sign_text(note.text, f"{ORIGIN}/sp3", KEYS["sp3"])
     for lines in ((second, first), (first, first), (first, second, second)):
         with pytest.raises(CheckpointInvalidError, match="not in order, or one stands twice"):
-            parse_checkpoint(encode_note(Note(note.text, lines)))
+            parse_checkpoint(encode_note(SignedNote(note.text, lines)))
     with pytest.raises(CheckpointInvalidError, match=f"the line of {ORIGIN}/sp3 is no cosignature"):
-        parse_checkpoint(encode_note(Note(note.text, (first, second, text_alone))))
+        parse_checkpoint(encode_note(SignedNote(note.text, (first, second, text_alone))))
 
 
 def test_both_keys_of_a_member_that_changed_its_own_may_stand_there():
@@ -203,7 +205,7 @@ def test_both_keys_of_a_member_that_changed_its_own_may_stand_there():
     ],
 )
 def test_what_nobody_could_read_is_not_signed(checkpoint: Checkpoint):
-    with pytest.raises((CheckpointInvalidError, NoteInvalidError)):
+    with pytest.raises((CheckpointInvalidError, SignedNoteError)):
         signed("sp1", checkpoint)
 
 

@@ -16,13 +16,13 @@ from node.base import cbor
 from node.ledger.tree import (
     EMPTY_ROOT,
     TILE_HASHES,
-    PathInvalidError,
+    MerklePathError,
     TreeDamagedError,
     append,
     consistency_path,
-    consistent,
     entry_leaf,
     inclusion_path,
+    is_consistent,
     memory_tree,
     root,
     root_of_inclusion,
@@ -124,7 +124,7 @@ def test_proofs_of_any_size_are_those_of_the_standard(large: sqlite3.Connection,
     assert list(included) == path(position, leaves)
     assert list(grown) == (proof(old, leaves) if old else [])
     assert root_of_inclusion(LEAVES[position], position, new, included) == roots[1]
-    assert consistent(old, new, *roots, grown)
+    assert is_consistent(old, new, *roots, grown)
 
 
 def test_all_proofs_of_small_trees_hold_and_hold_for_nothing_else():
@@ -145,14 +145,14 @@ def test_all_proofs_of_small_trees_hold_and_hold_for_nothing_else():
 def _proves(leaf: int, place: int, size: int, hashes: Sequence[bytes], expected: bytes) -> bool:
     try:
         return root_of_inclusion(LEAVES[leaf], place, size, hashes) == expected
-    except PathInvalidError:
+    except MerklePathError:
         return False
 
 
 def _grew(tree: sqlite3.Connection, old: int, new: int, hashes: Sequence[bytes]) -> bool:
     try:
-        return consistent(old, new, root(tree, old), root(tree, new), hashes)
-    except PathInvalidError:
+        return is_consistent(old, new, root(tree, old), root(tree, new), hashes)
+    except MerklePathError:
         return False
 
 
@@ -179,8 +179,8 @@ def test_an_altered_proof_fails(large: sqlite3.Connection, data: st.DataObject):
 
 def _holds(old: int, new: int, old_root: bytes, new_root: bytes, hashes: Sequence[bytes]) -> bool:
     try:
-        return consistent(old, new, old_root, new_root, hashes)
-    except PathInvalidError:
+        return is_consistent(old, new, old_root, new_root, hashes)
+    except MerklePathError:
         return False
 
 
@@ -191,12 +191,12 @@ def flipped(hash_: bytes, bit: int) -> bytes:
 def test_trees_that_are_empty_or_equal():
     """There is nothing to prove, and still a wrong root is not let through."""
     one, two = LEAVES[:2]
-    assert consistent(0, 0, EMPTY_ROOT, EMPTY_ROOT, ())
-    assert consistent(0, 2, EMPTY_ROOT, one, ())
-    assert consistent(2, 2, one, one, ())
-    assert not consistent(0, 2, two, one, ())
-    assert not consistent(0, 0, one, one, ())
-    assert not consistent(2, 2, one, two, ())
+    assert is_consistent(0, 0, EMPTY_ROOT, EMPTY_ROOT, ())
+    assert is_consistent(0, 2, EMPTY_ROOT, one, ())
+    assert is_consistent(2, 2, one, one, ())
+    assert not is_consistent(0, 2, two, one, ())
+    assert not is_consistent(0, 0, one, one, ())
+    assert not is_consistent(2, 2, one, two, ())
 
 
 @pytest.mark.parametrize(
@@ -213,7 +213,7 @@ def test_trees_that_are_empty_or_equal():
 def test_a_malformed_path_is_refused_with_its_reason(
     position: int, size: int, hashes: tuple[bytes, ...], said: str
 ):
-    with pytest.raises(PathInvalidError, match=said):
+    with pytest.raises(MerklePathError, match=said):
         root_of_inclusion(LEAVES[0], position, size, hashes)
 
 
@@ -231,8 +231,8 @@ def test_a_malformed_path_is_refused_with_its_reason(
 def test_a_malformed_growth_is_refused_with_its_reason(
     old: int, new: int, hashes: tuple[bytes, ...], said: str
 ):
-    with pytest.raises(PathInvalidError, match=said):
-        consistent(old, new, LEAVES[0], LEAVES[1], hashes)
+    with pytest.raises(MerklePathError, match=said):
+        is_consistent(old, new, LEAVES[0], LEAVES[1], hashes)
 
 
 def test_nodes_of_the_tree_lead_to_where_two_trees_part(large: sqlite3.Connection):

@@ -9,8 +9,8 @@ import pytest
 from node.ledger.tree import (
     append,
     consistency_path,
-    consistent,
     inclusion_path,
+    is_consistent,
     leaf_hash,
     memory_tree,
     node_hash,
@@ -82,7 +82,7 @@ def test_published_consistency(published: sqlite3.Connection, old: int, new: int
     hashes = tuple(bytes.fromhex(CT_NODES[node]) for node in nodes.split())
     assert consistency_path(published, old, new) == hashes
     roots = bytes.fromhex(CT_ROOTS[old - 1]), bytes.fromhex(CT_ROOTS[new - 1])
-    assert consistent(old, new, *roots, hashes)
+    assert is_consistent(old, new, *roots, hashes)
 
 
 def test_nodes_are_hashed_behind_a_one():

@@ -13,11 +13,11 @@ import pytest
 from fix_certificates import Identity, identity
 from fix_peers import BareClient, Inbox, deliver, free_port, report, running, session, until, value
 
-from adapters.links.fix import front as front_module
-from adapters.links.fix.envelope import enclosed
-from adapters.links.fix.front import SILENT_CONNECTIONS_MAX, FixFront
-from adapters.links.fix.reading import checksum_holds
-from adapters.links.fix.refused_logons import KEPT_MAX
+from adapters.links.fix import proxy
+from adapters.links.fix.envelope import wrap_message
+from adapters.links.fix.field_scanner import has_valid_checksum
+from adapters.links.fix.proxy import SILENT_CONNECTIONS_MAX, FixProxy
+from adapters.links.fix.rejected_logons import KEPT_MAX
 from adapters.links.fix.settings import FixSession
 
 MESSAGE_BYTES_MAX = 100_000
@@ -49,19 +49,19 @@ class Engine:
 
 
 @asynccontextmanager
-async def serving(*sessions: FixSession) -> AsyncIterator[tuple[FixFront, Engine]]:
+async def serving(*sessions: FixSession) -> AsyncIterator[tuple[FixProxy, Engine]]:
     """A front for these sessions, and an engine behind it."""
     engine = Engine()
     async with (
         await asyncio.start_server(engine.answer, "127.0.0.1", engine.port),
-        FixFront(sessions, MESSAGE_BYTES_MAX) as front,
+        FixProxy(sessions, MESSAGE_BYTES_MAX) as front,
     ):
-        front.open_to(engine.port, os.getpid(), sessions)
+        front.attach_engine(engine.port, os.getpid(), sessions)
         yield front, engine
 
 
 async def asked(
-    front: FixFront,
+    front: FixProxy,
     port: int,
     name: str,
     *logon: tuple[int, str],
@@ -188,11 +188,13 @@ async def test_a_password_stays_at_the_door(tmp_path: Path, capfd: pytest.Captur
             client.write(again[at : at + 1])
             await asyncio.sleep(0)
         client.write(last)
-        await until(lambda: enclosed(last) in engine.heard)
+        await until(lambda: wrap_message(last) in engine.heard)
         await client.close()
         assert engine.heard.count(b"\x0135=A\x01") == 2
         assert b"20001=kept" in engine.heard
-        assert all(checksum_holds(part + b"\x01") for part in re.split(rb"\x01(?=8=FIX)", engine.heard[:-1]))
+        assert all(
+            has_valid_checksum(part + b"\x01") for part in re.split(rb"\x01(?=8=FIX)", engine.heard[:-1])
+        )
         said = engine.heard.decode() + "".join(capfd.readouterr()) + repr(front.refused_logons())
         assert not [word for word in ("horse", "battery", "staple", "553=") if word in said]
 
@@ -211,7 +213,7 @@ async def test_the_engine_hears_why_a_client_leaves() -> None:
 async def test_silent_connections(monkeypatch: pytest.MonkeyPatch) -> None:
     """One stranger cannot take all places. Who says nothing is cut off in the end, and clients come in."""
     port = free_port()
-    monkeypatch.setattr(front_module, "LOGON_SECONDS_MAX", 0.5)
+    monkeypatch.setattr(proxy, "LOGON_SECONDS_MAX", 0.5)
     async with serving(session("BRK", "acceptor", port)) as (front, _):
         silent = [await asyncio.open_connection("127.0.0.1", port) for _ in range(SILENT_CONNECTIONS_MAX + 3)]
         await until(lambda: "without a logon already" in str(front.refused_logons()))
@@ -257,7 +259,7 @@ async def test_sessions_come_and_go() -> None:
         with pytest.raises(OSError, match="address already in use"):
             await front.change([coming, session("BRK", "acceptor", engine.port)])
         clients["BRK"].write(last := clients["BRK"].framed("AS", (58, "still here")))
-        await until(lambda: enclosed(last) in engine.heard)
+        await until(lambda: wrap_message(last) in engine.heard)
         assert "no client at this port is called MGR" in await asked(front, port, "MGR")
         await front.change([coming])
         await until(lambda: clients["BRK"].closed)
@@ -289,7 +291,7 @@ async def test_where_we_connect(tmp_path: Path) -> None:
             assert [value(raw, 35) for raw in engine.heard] == ["A"] * is_right
             await engine.close()
             assert [each.client for each in front.refused_logons()] == ["MGR"] * (not is_right)
-            front.open_to(1, 1, [far])
+            front.attach_engine(1, 1, [far])
             stranger = BareClient("SP")
             await stranger.connect(door.port)
             await stranger.close()
@@ -342,7 +344,7 @@ async def test_before_a_real_engine(tmp_path: Path) -> None:
             await until(lambda heard=client.heard, text=text: bool(heard) == bool(text))
             assert [value(raw, 35) for raw in client.heard] == ["5"] * bool(text)
             assert [
-                raw for raw in client.heard if not checksum_holds(raw) or text not in value(raw, 58)
+                raw for raw in client.heard if not has_valid_checksum(raw) or text not in value(raw, 58)
             ] == []
             connecting.cancel()
             await client.close()

@@ -9,11 +9,11 @@ import pytest
 from fix_peers import BareClient, Inbox, free_port, running, session, until, value
 from test_fix_changes import settings_of
 
-from adapters.links.fix.hours import WEEKDAYS, Hours
+from adapters.links.fix.schedule import WEEKDAYS, FixSchedule
 
-LONDON = Hours(time(8), time(17, 30), ZoneInfo("Europe/London"), WEEKDAYS[:5], {date(2026, 12, 25)})
-NIGHT = Hours(time(22), time(6), ZoneInfo("America/New_York"), WEEKDAYS[:5], {date(2026, 11, 26)})
-WHOLE_DAY = Hours(time(6), time(6), ZoneInfo("Asia/Tokyo"), WEEKDAYS, ())
+LONDON = FixSchedule(time(8), time(17, 30), ZoneInfo("Europe/London"), WEEKDAYS[:5], {date(2026, 12, 25)})
+NIGHT = FixSchedule(time(22), time(6), ZoneInfo("America/New_York"), WEEKDAYS[:5], {date(2026, 11, 26)})
+WHOLE_DAY = FixSchedule(time(6), time(6), ZoneInfo("Asia/Tokyo"), WEEKDAYS, ())
 
 
 @pytest.mark.parametrize(
@@ -33,7 +33,7 @@ WHOLE_DAY = Hours(time(6), time(6), ZoneInfo("Asia/Tokyo"), WEEKDAYS, ())
         (WHOLE_DAY, "2026-11-20T21:00", "2026-11-20T21:00"),
     ],
 )
-def test_it_opens_by_the_clients_clock(hours: Hours, now: str, opened: str | None) -> None:
+def test_it_opens_by_the_clients_clock(hours: FixSchedule, now: str, opened: str | None) -> None:
     """All times by UTC."""
     found = hours.opened(datetime.fromisoformat(now).replace(tzinfo=UTC))
     assert found == (datetime.fromisoformat(opened).replace(tzinfo=UTC) if opened else None)

@@ -25,8 +25,8 @@ from fix_peers import (
     value,
 )
 
-from adapters.link import ClientAwayError, Delivery
-from adapters.links.fix.child import stop
+from adapters.link import ClientUnreachableError, Delivery
+from adapters.links.fix.child import stop_engine
 from adapters.links.fix.link import FixLink
 
 pytest.importorskip("quickfix")
@@ -152,7 +152,7 @@ async def test_told_to_end_while_the_child_ends(turns: int) -> None:
 
     child = SimpleNamespace(wait=wait, returncode=-9)
     writer = SimpleNamespace(write=lambda _: None, close=lambda: None)
-    stopping = asyncio.create_task(stop(cast(Process, child), cast(StreamWriter, writer)))
+    stopping = asyncio.create_task(stop_engine(cast(Process, child), cast(StreamWriter, writer)))
     await asyncio.sleep(0)
     ended.set_result(None)
     for _ in range(turns):
@@ -191,10 +191,10 @@ async def test_what_a_client_may_know_is_marked_so(tmp_path: Path) -> None:
 async def test_away(tmp_path: Path) -> None:
     """A client that is not logged on is away; the delivery stays with its queue."""
     async with running([session("BRK", "acceptor", free_port())], tmp_path / "sp", Inbox()) as sp:
-        with pytest.raises(ClientAwayError):
+        with pytest.raises(ClientUnreachableError):
             await sp.send(Delivery("d1", "BRK", "result", report("R")))
         await until(lambda: sp.child_pid is not None)
-        with pytest.raises(ClientAwayError):
+        with pytest.raises(ClientUnreachableError):
             await sp.send(Delivery("d1", "BRK", "result", report("R")))
 
 
@@ -241,9 +241,9 @@ async def test_nothing_of_a_lot_overtakes_what_was_not_sent(tmp_path: Path) -> N
         faulty = Delivery("faulty", "BRK", "result", b"no message")
         taken: list[None] = []
         with pytest.raises(ValueError, match="not a message"):
-            await sp.send_lot([*lot[:50], faulty, *lot[50:]], lambda: taken.append(None))
+            await sp.send_batch([*lot[:50], faulty, *lot[50:]], lambda: taken.append(None))
         assert len(taken) == 50
-        await sp.send_lot(lot[50:], lambda: taken.append(None))
+        await sp.send_batch(lot[50:], lambda: taken.append(None))
         await until(lambda: len(theirs.arrivals) == EACH_WAY)
         assert theirs.references() == names
         assert len(taken) == EACH_WAY

@@ -9,12 +9,12 @@ import psutil
 import pytest
 from fix_peers import BareClient, Inbox, fix_text, free_port, running, session, until, value
 
-from adapters.formats.fix.dictionary import installed, load
+from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.formats.fix.format import FixFormat
-from adapters.links.fix.envelope import enclosed
+from adapters.links.fix.envelope import wrap_message
+from adapters.links.fix.field_scanner import SESSION_DATA_FIELDS, SESSION_TAGS, session_fields
 from adapters.links.fix.link import FixLink
-from adapters.links.fix.reading import OF_SESSIONS, SESSION_TAGS, session_fields
-from adapters.links.fix.relay import MessageCutter
+from adapters.links.fix.relay import FixStreamSplitter
 
 pytest.importorskip("quickfix")
 
@@ -41,7 +41,7 @@ def logons() -> Iterator[tuple[bytes, str]]:
     """Each with the client that it lets in, or with what an operator reads."""
     yield logon(NAMES, PASSWORD, REST), "MGR"
     yield logon(PASSWORD, REST, first=b"35=A\x01" + NAMES), "MGR"
-    for length, tag in OF_SESSIONS.items():
+    for length, tag in SESSION_DATA_FIELDS.items():
         held = data(length, tag, b"x\x01" + MANAGER + b"554=horse\x0110=000")
         yield logon(held, NAMES, PASSWORD, REST), "MGR"
         yield logon(NAMES, PASSWORD, REST, held), "MGR"
@@ -164,7 +164,7 @@ ODD_MESSAGES = {
 def test_engine_and_format_read_the_same_header(body: bytes, tmp_path: Path) -> None:
     """What the engine goes by is what the mapping reads."""
     own = tmp_path / "dialect.xml"
-    text = installed("FIX.4.4").read_text()
+    text = get_installed_path("FIX.4.4").read_text()
     fields = "<field number='5001' name='OwnLen' type='LENGTH'/><field number='5002' name='Own' type='DATA'/>"
     members = "<field name='OwnLen' required='N'/><field name='Own' required='N'/>"
     own.write_text(
@@ -174,7 +174,7 @@ def test_engine_and_format_read_the_same_header(body: bytes, tmp_path: Path) -> 
     whole = b"8=FIX.4.4\x019=%d\x01" % len(body) + body
     whole += b"10=%03d\x01" % (sum(whole) % 256)
     [decoded] = FixFormat(load(own)).decode(whole)
-    envelope = enclosed(whole, spoken.data_fields)
+    envelope = wrap_message(whole, spoken.data_fields)
     told = {tag.decode(): value.decode() for tag, value in session_fields(envelope)}
     assert told.pop("35") == decoded.message
     read = {tag: value for tag, value in decoded.fields.items() if tag.encode() in SESSION_TAGS}
@@ -193,7 +193,9 @@ def test_a_message_in_data_is_never_one_of_its_own() -> None:
         return message
 
     for wrong in range(int(length[2:])):
-        MessageCutter(1000, see, see).pass_on(outer.replace(length, b"9=%d" % wrong, 1) + fix_text((35, "0")))
+        FixStreamSplitter(1000, see, see).feed(
+            outer.replace(length, b"9=%d" % wrong, 1) + fix_text((35, "0"))
+        )
     assert len(seen) >= int(length[2:])
     assert inner not in seen
 
@@ -204,4 +206,4 @@ def test_a_message_in_data_is_never_one_of_its_own() -> None:
 def test_the_engine_sees_no_beginning_that_the_front_has_not_seen(between: bytes) -> None:
     """What stands between messages goes no further."""
     message = fix_text((35, "0"), (34, "2"))
-    assert MessageCutter(1000).pass_on(between + message + between + message) == message * 2
+    assert FixStreamSplitter(1000).feed(between + message + between + message) == message * 2

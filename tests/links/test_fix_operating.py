@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 from fix_peers import Inbox, deliver, free_port, report, running, session, until, value
-from running_node import Daemon, Ended, free_ports, yakujo
+from running_node import CommandResult, Daemon, free_ports, yakujo
 
 pytest.importorskip("quickfix")
 EXAMPLE = Path(__file__).parents[2] / "conf" / "clients" / "broker-fix.toml"
@@ -18,7 +18,7 @@ class Operator:
     def __init__(self, folder: Path) -> None:
         self._folder = folder
 
-    async def types(self, *command: str) -> Ended:
+    async def types(self, *command: str) -> CommandResult:
         """Any command."""
         return await asyncio.to_thread(yakujo, *command, self._folder)
 

@@ -12,24 +12,24 @@ from pathlib import Path
 import pytest
 from fix_peers import fix_text
 
-from adapters.links.fix.callbacks import NextNumbers, NumberRestarts, sendable
-from adapters.links.fix.engine_port import keep_to_this_host
-from adapters.links.fix.engine_session import EngineSession, session_of
-from adapters.links.fix.envelope import enclosed, opened
-from adapters.links.fix.handover import Handover, Received
-from adapters.links.fix.incoming import WAITING_BYTES_MAX, Incoming
-from adapters.links.fix.reading import checksum_holds
-from adapters.links.fix.relay import BrokenStreamError, MessageCutter
-from adapters.links.fix.sent_record import SentNumber, SentRecord
-from adapters.links.fix.sessions import engine_settings, relaxed_dictionary
+from adapters.links.fix.callbacks import NextSequenceNumbers, SequenceResetPolicy, to_quickfix_text
+from adapters.links.fix.engine_port import restrict_to_loopback
+from adapters.links.fix.engine_session import EngineSession, parse_engine_session
+from adapters.links.fix.envelope import unwrap_message, wrap_message
+from adapters.links.fix.field_scanner import has_valid_checksum
+from adapters.links.fix.handover import Handover, ReceiveProgress
+from adapters.links.fix.incoming_buffer import WAITING_BYTES_MAX, IncomingFixBuffer
+from adapters.links.fix.quickfix_config import relax_dictionary, render_engine_settings
+from adapters.links.fix.relay import FixStreamSplitter, MessageTooLongError
+from adapters.links.fix.sent_record import SentDeliveryLog, SentNumber
 from adapters.links.fix.settings import FixSession, check_sessions
 from adapters.links.fix.store import (
-    PowerCut,
-    StoredMark,
+    PowerCutRecovery,
+    StoredWatermark,
+    read_epoch,
+    read_next_numbers,
+    read_sent_backwards,
     restore_epoch,
-    store_epoch,
-    store_next_numbers,
-    stored_backwards,
 )
 
 SESSION = "FIX.4.4-SP-BRK"
@@ -54,17 +54,17 @@ DICTIONARY = b"""<fix type="FIX" major="4" minor="4">
 def store(folder: Path, sending: int, receiving: int) -> None:
     """A store as quickfix leaves it."""
     (folder / f"{SESSION}.seqnums").write_text(f"{sending:020d} : {receiving:020d}")
-    if not store_epoch(folder, SESSION):
+    if not read_epoch(folder, SESSION):
         (folder / f"{SESSION}.session").write_text("20261122-00:00:00")
 
 
 def test_a_noted_delivery_is_done_once_its_number_is_in_the_store(tmp_path: Path) -> None:
     store(tmp_path, 5, 1)
-    record, epoch = SentRecord(tmp_path, SESSION), store_epoch(tmp_path, SESSION)
-    record.note(SentNumber(epoch, 4, "in the store"))
-    record.note(SentNumber(epoch, 5, "killed before"))
+    record, epoch = SentDeliveryLog(tmp_path, SESSION), read_epoch(tmp_path, SESSION)
+    record.record(SentNumber(epoch, 4, "in the store"))
+    record.record(SentNumber(epoch, 5, "killed before"))
     record.close()
-    again = SentRecord(tmp_path, SESSION)
+    again = SentDeliveryLog(tmp_path, SESSION)
     assert "in the store" in again
     assert "killed before" not in again
     again.close()
@@ -72,26 +72,26 @@ def test_a_noted_delivery_is_done_once_its_number_is_in_the_store(tmp_path: Path
 
 def test_a_number_that_went_to_another_message_proves_nothing(tmp_path: Path) -> None:
     store(tmp_path, 5, 1)
-    record, epoch = SentRecord(tmp_path, SESSION), store_epoch(tmp_path, SESSION)
-    record.note(SentNumber(epoch, 5, "failed"))
+    record, epoch = SentDeliveryLog(tmp_path, SESSION), read_epoch(tmp_path, SESSION)
+    record.record(SentNumber(epoch, 5, "failed"))
     record.forget("failed")
     record.close()
     store(tmp_path, 6, 1)
-    again = SentRecord(tmp_path, SESSION)
+    again = SentDeliveryLog(tmp_path, SESSION)
     assert "failed" not in again
     again.close()
 
 
 def test_the_record_is_bounded_and_survives_a_torn_line(tmp_path: Path) -> None:
     store(tmp_path, 1000, 1)
-    record = SentRecord(tmp_path, SESSION, ids_max=10)
+    record = SentDeliveryLog(tmp_path, SESSION, ids_max=10)
     for number in range(1, 100):
-        record.note(SentNumber(store_epoch(tmp_path, SESSION), number, f"d {number}"))
+        record.record(SentNumber(read_epoch(tmp_path, SESSION), number, f"d {number}"))
         record.sync()
     record.close()
     with (tmp_path / f"{SESSION}.sent").open("ab") as file:
         file.write(b"half a li")
-    again = SentRecord(tmp_path, SESSION, ids_max=10)
+    again = SentDeliveryLog(tmp_path, SESSION, ids_max=10)
     assert "d 99" in again
     assert "d 1" not in again
     again.close()
@@ -99,37 +99,37 @@ def test_the_record_is_bounded_and_survives_a_torn_line(tmp_path: Path) -> None:
 
 
 def test_the_store_goes_back_to_what_is_stored(tmp_path: Path) -> None:
-    mark = StoredMark(tmp_path, SESSION)
-    assert mark.go_back() == 0
+    mark = StoredWatermark(tmp_path, SESSION)
+    assert mark.rewind() == 0
     store(tmp_path, 3, 40)
     mark.set(29)
-    assert StoredMark(tmp_path, SESSION).go_back() == 10
-    assert store_next_numbers(tmp_path, SESSION) == (3, 30)
-    assert StoredMark(tmp_path, SESSION).go_back() == 0
+    assert StoredWatermark(tmp_path, SESSION).rewind() == 10
+    assert read_next_numbers(tmp_path, SESSION) == (3, 30)
+    assert StoredWatermark(tmp_path, SESSION).rewind() == 0
 
 
 def test_a_mark_of_another_epoch_says_nothing(tmp_path: Path) -> None:
     store(tmp_path, 1, 3)
-    mark = StoredMark(tmp_path, SESSION)
+    mark = StoredWatermark(tmp_path, SESSION)
     mark.set(500)
     (tmp_path / f"{SESSION}.session").unlink()
     store(tmp_path, 1, 3)
-    assert mark.go_back() == 2
+    assert mark.rewind() == 2
 
 
 def test_a_store_that_was_copied_without_fractions_of_seconds_goes_on(tmp_path: Path) -> None:
     """GNU tar keeps whole seconds: the client need not send all again."""
     store(tmp_path, 3, 40)
-    StoredMark(tmp_path, SESSION).set(39)
-    epoch, file = store_epoch(tmp_path, SESSION), tmp_path / f"{SESSION}.session"
+    StoredWatermark(tmp_path, SESSION).set(39)
+    epoch, file = read_epoch(tmp_path, SESSION), tmp_path / f"{SESSION}.session"
     whole = int(epoch, 16) // 10**9 * 10**9
     os.utime(file, ns=(whole, whole))
     restore_epoch(tmp_path, SESSION)
-    assert store_epoch(tmp_path, SESSION) == epoch
-    assert StoredMark(tmp_path, SESSION).go_back() == 0
+    assert read_epoch(tmp_path, SESSION) == epoch
+    assert StoredWatermark(tmp_path, SESSION).rewind() == 0
     os.utime(file, ns=(whole + 10**9, whole + 10**9))
     restore_epoch(tmp_path, SESSION)
-    assert StoredMark(tmp_path, SESSION).go_back() == 39
+    assert StoredWatermark(tmp_path, SESSION).rewind() == 39
 
 
 @pytest.mark.parametrize("count", [0, 1, 20_000])
@@ -139,18 +139,18 @@ def test_what_was_sent_is_read_backwards(tmp_path: Path, count: int) -> None:
     (tmp_path / f"{SESSION}.body").write_bytes(b"".join(b"%010d" % number for number in range(count)))
     places = "".join(f"{number},{number * size},{size} " for number in range(count))
     (tmp_path / f"{SESSION}.header").write_text(f"{places}{count},{count * size}")
-    found = list(stored_backwards(tmp_path, SESSION))
+    found = list(read_sent_backwards(tmp_path, SESSION))
     assert found == [(number, b"%010d" % number) for number in reversed(range(count))]
 
 
 def test_numbers_are_left_out_after_a_power_cut_alone(tmp_path: Path) -> None:
     store(tmp_path, 7, 3)
-    cut = PowerCut(tmp_path, SESSION)
+    cut = PowerCutRecovery(tmp_path, SESSION)
     assert [cut.skip_numbers(boot) for boot in ("one", "one", "two", "two")] == [0, 0, 1000, 0]
-    assert store_next_numbers(tmp_path, SESSION) == (1007, 3)
+    assert read_next_numbers(tmp_path, SESSION) == (1007, 3)
     for part in ("body", "header"):
         (tmp_path / f"{SESSION}.{part}").touch()
-    cut.ended_well()
+    cut.record_clean_shutdown()
     assert cut.skip_numbers("three") == 0
 
 
@@ -158,13 +158,13 @@ def test_the_mark_stays_behind_the_first_that_is_under_way() -> None:
     marks: list[int] = []
     frames: list[int] = []
     handover = Handover(lambda _kind, _body, token, **_words: frames.append(token))
-    received = Received(marks.append)
-    handover.done_up_to(received, 1)
+    received = ReceiveProgress(marks.append)
+    handover.advance_to(received, 1)
     for number in (2, 3, 4):
         handover.send(received, number, b"x")
-    handover.done_up_to(received, 5)
+    handover.advance_to(received, 5)
     for token in (frames[1], frames[2], frames[0]):
-        handover.stored(token)
+        handover.acknowledge(token)
     assert marks == [1, 1, 1, 5]
 
 
@@ -175,21 +175,21 @@ def test_a_daemon_that_is_slow_but_stores_ends_no_session(monkeypatch: pytest.Mo
     class SlowDaemon(threading.Condition):
         def wait(self, timeout: float | None = None) -> bool:
             assert timeout is not None
-            handover.stored(frames.pop(0))
+            handover.acknowledge(frames.pop(0))
             return True
 
     monkeypatch.setattr("adapters.links.fix.handover.STORED_SECONDS_MAX", 0.0)
-    monkeypatch.setattr("adapters.links.fix.handover.end", lambda reason, _: pytest.fail(reason))
+    monkeypatch.setattr("adapters.links.fix.handover.abort_engine", lambda reason, _: pytest.fail(reason))
     monkeypatch.setattr(threading, "Condition", SlowDaemon)
     handover = Handover(lambda _kind, _body, token, **_words: frames.append(token))
     for number in range(1, 6):
-        handover.send(Received(lambda _: None), number, b"x")
+        handover.send(ReceiveProgress(lambda _: None), number, b"x")
     handover.drain()
     assert frames == []
 
 
 def test_business_content_is_the_formats_and_groups_are_the_engines() -> None:
-    root = ET.fromstring(relaxed_dictionary(DICTIONARY))  # noqa: S314  # our own
+    root = ET.fromstring(relax_dictionary(DICTIONARY))  # noqa: S314  # our own
     types = {field.get("name"): field.get("type") for field in root.iterfind("fields/field")}
     assert types == {
         "MsgType": "STRING",
@@ -206,21 +206,21 @@ def test_business_content_is_the_formats_and_groups_are_the_engines() -> None:
 
 
 def test_bytes_wait_for_the_engine_and_leave_nothing() -> None:
-    incoming = Incoming()
+    incoming = IncomingFixBuffer()
     first, early = fix_text((35, "AS"), (34, "2")), fix_text((35, "AS"), (34, "4"))
     for raw in (first, early, fix_text((35, "0"), (34, "3"))):
-        incoming.keep(raw)
-    assert (incoming.take(2), incoming.refuse(3), incoming.take(4)) == (first, None, early)
-    incoming.keep(first)
+        incoming.add(raw)
+    assert (incoming.take(2), incoming.pop_rejected(3), incoming.take(4)) == (first, None, early)
+    incoming.add(first)
     assert incoming.take(2) is None
 
 
 def test_who_never_fills_a_gap_does_not_fill_the_memory() -> None:
-    incoming, long = Incoming(), b"x" * (WAITING_BYTES_MAX // 4)
+    incoming, long = IncomingFixBuffer(), b"x" * (WAITING_BYTES_MAX // 4)
     for number in (3, 4, 5, 5, 5):
-        incoming.keep(b"8=FIX.4.4\x0135=AS\x0134=%d\x01" % number + long)
+        incoming.add(b"8=FIX.4.4\x0135=AS\x0134=%d\x01" % number + long)
     assert not incoming.is_full()
-    incoming.keep(b"8=FIX.4.4\x0135=AS\x0134=6\x01" + long)
+    incoming.add(b"8=FIX.4.4\x0135=AS\x0134=6\x01" + long)
     assert incoming.is_full()
     incoming.clear()
     assert not incoming.is_full()
@@ -228,23 +228,23 @@ def test_who_never_fills_a_gap_does_not_fill_the_memory() -> None:
 
 def test_checksum() -> None:
     raw = fix_text((35, "AS"), (34, "2"), (58, bytes(range(2, 256)) * 9))
-    assert checksum_holds(raw)
-    assert not checksum_holds(raw.replace(b"34=2", b"34=3"))
-    assert not checksum_holds(b"")
+    assert has_valid_checksum(raw)
+    assert not has_valid_checksum(raw.replace(b"34=2", b"34=3"))
+    assert not has_valid_checksum(b"")
 
 
 def test_the_engine_gets_the_header_and_an_unread_message() -> None:
     """What is administrative or not whole it gets as it is: that is its own to judge."""
     header = (35, "AS"), (49, "BRK"), (56, "SP"), (34, "2"), (52, "20261120-01:00:00")
     message = fix_text(*header, (78, "1"), (79, "F\x02\x03b"), (20001, "x"), (43, "Y"), (34, "3"))
-    envelope = enclosed(message)
-    assert opened(envelope) == message
-    assert checksum_holds(envelope)
+    envelope = wrap_message(message)
+    assert unwrap_message(envelope) == message
+    assert has_valid_checksum(envelope)
     tags = [int(field.partition(b"=")[0]) for field in envelope.split(b"\x01")[:-1]]
     assert tags == [8, 9, 35, 49, 56, 34, 52, 43, 99999, 10]
     for other in (fix_text((35, "1"), (112, "x")), message.replace(b"F", b"G"), message[:-2], b"", b"8=FIX"):
-        assert enclosed(other) == opened(other) == other
-    assert enclosed(envelope.replace(b"F", b"G")) == b""  # a client cannot pass for the front
+        assert wrap_message(other) == unwrap_message(other) == other
+    assert wrap_message(envelope.replace(b"F", b"G")) == b""  # a client cannot pass for the front
 
 
 @pytest.mark.parametrize("piece", [1, 7, 50, 10_000])
@@ -254,12 +254,12 @@ def test_the_gauge_follows_any_cut(piece: int) -> None:
     stream = short * 3 + wrong + short + fix_text((35, "AS"), (58, "x" * 500))
 
     def measure(limit: int) -> None:
-        gauge = MessageCutter(limit)
-        passed = [gauge.pass_on(stream[at : at + piece]) for at in range(0, len(stream), piece)]
+        gauge = FixStreamSplitter(limit)
+        passed = [gauge.feed(stream[at : at + piece]) for at in range(0, len(stream), piece)]
         assert b"".join(passed) == stream
 
     measure(600)
-    with pytest.raises(BrokenStreamError, match="at most 500"):
+    with pytest.raises(MessageTooLongError, match="at most 500"):
         measure(500)
 
 
@@ -269,7 +269,7 @@ def test_other_machines_do_not_reach_the_engine() -> None:
     with socket.socket() as listener:
         listener.bind(("0.0.0.0", 0))  # noqa: S104 - as quickfix does
         listener.listen()
-        assert keep_to_this_host(listener.getsockname()[1])
+        assert restrict_to_loopback(listener.getsockname()[1])
         device = listener.getsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, 16)
         assert device.rstrip(b"\0") == b"lo"
         socket.create_connection(("127.0.0.1", listener.getsockname()[1])).close()
@@ -280,7 +280,7 @@ def test_other_machines_do_not_reach_the_engine() -> None:
 )
 def test_not_sendable(raw: bytes) -> None:
     with pytest.raises(ValueError):  # noqa: PT011  # UnicodeDecodeError among them
-        sendable(raw)
+        to_quickfix_text(raw)
 
 
 def words(**more: object) -> dict[str, object]:
@@ -326,12 +326,12 @@ def test_a_dictionary_that_is_not_there() -> None:
 
 def test_settings_for_the_engine(tmp_path: Path) -> None:
     timed = {"start_time": "23:00:00", "end_time": "22:00:00", "reset_on": ["logon"]}
-    text = engine_settings([told_to_engine(**timed)], tmp_path, 4711)
+    text = render_engine_settings([told_to_engine(**timed)], tmp_path, 4711)
     assert {"StartTime=23:00:00", "EndTime=22:00:00", "ResetOnLogon=Y", "SocketAcceptPort=4711"} <= set(
         text.split("\n")
     )
     assert "NonStopSession" not in text
-    assert "NonStopSession=Y" in engine_settings([told_to_engine()], tmp_path, 1)
+    assert "NonStopSession=Y" in render_engine_settings([told_to_engine()], tmp_path, 1)
 
 
 def test_the_engine_keeps_the_same_hours() -> None:
@@ -349,7 +349,9 @@ def test_the_engine_keeps_the_same_hours() -> None:
 
 
 def told_to_engine(**more: object) -> EngineSession:
-    return session_of(json.loads(json.dumps(FixSession.model_validate(words(**more)).engine_words)))
+    return parse_engine_session(
+        json.loads(json.dumps(FixSession.model_validate(words(**more)).engine_config))
+    )
 
 
 def test_a_client_that_counts_on_until_it_begins_at_1_again() -> None:
@@ -358,12 +360,12 @@ def test_a_client_that_counts_on_until_it_begins_at_1_again() -> None:
     def logon(number: int, *more: tuple[int, str]) -> bytes:
         return fix_text((35, "A"), (34, str(number)), *more)
 
-    counting = NumberRestarts(restarts=True)
-    assert counting.logs_on(logon(9), NextNumbers(7, 5)) is None
-    counting.logs_off("MsgSeqNum too low, expecting 7 but received 1")
+    counting = SequenceResetPolicy(restarts=True)
+    assert counting.on_logon(logon(9), NextSequenceNumbers(7, 5)) is None
+    counting.on_logout("MsgSeqNum too low, expecting 7 but received 1")
     assert not counting.restarts
-    assert counting.logs_on(logon(11), NextNumbers(2, 1)) == NextNumbers(7, 5)
-    assert counting.logs_on(logon(15), NextNumbers(9, 15)) is None
+    assert counting.on_logon(logon(11), NextSequenceNumbers(2, 1)) == NextSequenceNumbers(7, 5)
+    assert counting.on_logon(logon(15), NextSequenceNumbers(9, 15)) is None
     assert not counting.restarts
-    assert counting.logs_on(logon(1), NextNumbers(11, 17)) is None
+    assert counting.on_logon(logon(1), NextSequenceNumbers(11, 17)) is None
     assert counting.restarts

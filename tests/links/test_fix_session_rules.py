@@ -11,7 +11,7 @@ import pytest_asyncio
 from fix_peers import BareClient, Inbox, fix_text, free_port, running, session, until, value
 
 from adapters.links.fix.link import FixLink
-from adapters.links.fix.missing_numbers import MissingNumbers
+from adapters.links.fix.sequence_gaps import GapTracker
 
 pytest.importorskip("quickfix")
 pytestmark = pytest.mark.asyncio(loop_scope="module")
@@ -224,12 +224,12 @@ async def test_what_a_client_leaves_out_is_told(client: Client) -> None:
     assert (value(asked, 7), value(asked, 16)) == ("3", "4")
     client.write(client.framed("4", *AGAIN, GAP_FILL, (36, "5"), number=3))
     await until(lambda: client.stored() == ["A", "B"])
-    assert client.port.link.has_news()
+    assert client.port.link.has_new_faults()
     [told] = [
         text for about, text in client.port.link.faults().items() if about.startswith(f"{client.name}/")
     ]
     assert "its messages 3 to 4 never arrived" in told
-    assert not client.port.link.has_news()
+    assert not client.port.link.has_new_faults()
 
 
 async def test_heartbeats_are_left_out_in_silence(client: Client) -> None:
@@ -262,7 +262,7 @@ async def test_a_dead_connection_keeps_nobody_out(client: Client) -> None:
 
 async def test_a_gap_fill_whose_number_is_none_fills_nothing() -> None:
     """Python refuses to read thousands of digits, and that must not end the link."""
-    missing = MissingNumbers()
-    missing.asked(range(2, 4))
-    assert missing.came(fix_text((35, "4"), (34, "2"), GAP_FILL, (36, "9" * 5_000)), 2) == ()
-    assert missing.came(fix_text((35, "4"), (34, "2"), GAP_FILL, (36, "4")), 2) == (range(2, 4),)
+    missing = GapTracker()
+    missing.on_resend_request(range(2, 4))
+    assert missing.on_message(fix_text((35, "4"), (34, "2"), GAP_FILL, (36, "9" * 5_000)), 2) == ()
+    assert missing.on_message(fix_text((35, "4"), (34, "2"), GAP_FILL, (36, "4")), 2) == (range(2, 4),)

@@ -9,7 +9,7 @@ import pytest
 from fix_peers import BareClient, Inbox, deliver, free_port, report, running, session, until, value
 
 from adapters.links.fix.link import FixLink
-from node.clients.links import links_of
+from node.clients.links import build_links
 from node.setup.settings import load_settings
 
 pytest.importorskip("quickfix")
@@ -42,7 +42,7 @@ async def served(folder: Path, more: str) -> AsyncIterator[tuple[int, Inbox]]:
     (folder / "clients").mkdir()
     (folder / "node.toml").write_text(NODE)
     (folder / "clients" / "broker.toml").write_text(f"{CLIENT}port = {port}\n{more}\n")
-    link = links_of(load_settings(folder / "node.toml"), inbox)["fix"]
+    link = build_links(load_settings(folder / "node.toml"), inbox)["fix"]
     assert isinstance(link, FixLink)
     task = asyncio.create_task(link.run(inbox.receive))
     try:

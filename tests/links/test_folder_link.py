@@ -8,20 +8,20 @@ import tracemalloc
 from pathlib import Path
 
 import pytest
-from folder_scene import Store, client_in, digest_of, drop, names, never_too_large, running, until
+from folder_scene import FakeInbox, client_in, digest_of, drop, names, never_too_large, running, until
 from structlog.testing import capture_logs
 
 from adapters import client_tasks
-from adapters.link import Arrival, LargeFile, Oversized
+from adapters.link import Arrival, LargeFile, OversizedInput
 from adapters.links.folder import files
-from adapters.links.folder.files import StillChangingError, identity_of, marked, read_whole
+from adapters.links.folder.files import FileChangingError, read_complete, stat_identity, tag_file_name
 from adapters.links.folder.link import LARGE_BYTES, FolderLink
 from adapters.links.folder.settings import FolderLinkSettings
 
 
 async def test_finished_files_are_received_in_order_of_names_and_archived(tmp_path: Path) -> None:
     """A client's files arrive once each, in order; what is not finished, or not meant, stays alone."""
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     for name in ("b.csv", "a.csv", ".c.csv", "d.csv.tmp", "e.csv.part", "f.txt", "g.tmp"):
         drop(client, name, name.encode())
     link = FolderLink([client_in(tmp_path, pattern="*.csv*")], never_too_large)
@@ -46,7 +46,7 @@ async def test_finished_files_are_received_in_order_of_names_and_archived(tmp_pa
 
 async def test_name_in_capitals_is_taken(tmp_path: Path) -> None:
     """A program on Windows writes ORDERS.CSV."""
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     drop(client, "ORDERS.CSV", b"orders")
     async with running(FolderLink([client], never_too_large), store.receive):
         await until(lambda: bool(store.arrivals))
@@ -55,7 +55,7 @@ async def test_name_in_capitals_is_taken(tmp_path: Path) -> None:
 
 async def test_a_file_that_is_still_being_written_is_waited_for(tmp_path: Path) -> None:
     """A copy onto a share grows under its final name; half of it is no message."""
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     client.in_folder.mkdir(parents=True)
     async with running(FolderLink([client], never_too_large), store.receive):
         with (client.in_folder / "a.csv").open("wb", buffering=0) as growing:
@@ -74,7 +74,7 @@ async def test_what_a_program_has_not_written_out_yet_is_waited_for(
     for name in ("QUIET_SECONDS", "OPEN_QUIET_SECONDS"):
         monkeypatch.setattr(files, name, 0.0)
     monkeypatch.setattr(files, "_is_local", lambda _: True)
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     client.in_folder.mkdir(parents=True)
     link = FolderLink([client], never_too_large)
     async with running(link, store.receive):
@@ -99,7 +99,7 @@ async def test_what_a_program_writes_after_a_long_pause_is_not_lost_in_silence(
     """The file was taken meanwhile. Whoever moves it back has all of it read, and hears no more of it."""
     monkeypatch.setattr(files, "OPEN_HERE_QUIET_SECONDS", 0.2)
     monkeypatch.setattr(files, "_is_local", lambda _: True)
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     client.in_folder.mkdir(parents=True)
     link = FolderLink([client], never_too_large)
     async with running(link, store.receive):
@@ -128,7 +128,7 @@ async def test_a_share_that_grants_no_leases_holds_nothing_back(
         return 0
 
     monkeypatch.setattr(files.fcntl, "fcntl", refuse)
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     client.in_folder.mkdir(parents=True)
     (client.in_folder / ".new").write_bytes(b"renamed")
     await asyncio.sleep(0.05)  # file systems tell times in steps of some milliseconds
@@ -145,7 +145,7 @@ async def test_names_that_are_not_taken_are_told(tmp_path: Path) -> None:
     drop(client, "orders.csv.txt", b"orders")
     drop(client, ".hidden.txt", b"")
     drop(client, "list.xlsx", b"list")
-    link, store = FolderLink([client], never_too_large), Store()
+    link, store = FolderLink([client], never_too_large), FakeInbox()
     with capture_logs() as logs:
         async with running(link, store.receive):
             await until(lambda: store.arrivals and link.faults())
@@ -161,7 +161,7 @@ async def test_names_that_are_not_taken_are_told(tmp_path: Path) -> None:
 
 async def test_the_same_content_dropped_again_is_another_arrival(tmp_path: Path) -> None:
     """A client that sends a file again, because nothing came back, is answered again."""
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     async with running(FolderLink([client], never_too_large), store.receive):
         drop(client, "a.csv", b"trades")
         await until(lambda: len(store.arrivals) == 1 and not names(client.in_folder))
@@ -173,7 +173,7 @@ async def test_the_same_content_dropped_again_is_another_arrival(tmp_path: Path)
 async def test_folders_are_made_for_their_owner_alone(tmp_path: Path) -> None:
     """Trades of one client are not open to other users of the machine."""
     client = client_in(tmp_path / "new")
-    async with running(FolderLink([client], never_too_large), Store().receive):
+    async with running(FolderLink([client], never_too_large), FakeInbox().receive):
         await until(client.archive_folder.is_dir)
     for folder in (*client.folders, client.in_folder.parent):
         assert stat.S_IMODE(folder.stat().st_mode) == 0o700
@@ -181,7 +181,7 @@ async def test_folders_are_made_for_their_owner_alone(tmp_path: Path) -> None:
 
 async def test_a_crash_before_the_file_is_moved_hands_the_same_origin_over_again(tmp_path: Path) -> None:
     """A file is never lost between the folder and the store, and the store can tell the repeat."""
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     drop(client, "a.csv", b"trades")
 
     async def crash_after_storing(arrival: Arrival) -> None:
@@ -200,7 +200,7 @@ async def test_a_crash_before_the_file_is_moved_hands_the_same_origin_over_again
 
 async def test_a_file_that_cannot_be_moved_is_received_once_and_moved_when_it_can_be(tmp_path: Path) -> None:
     """A full or absent archive neither floods the store nor the log, and heals without a restart."""
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     with capture_logs() as logs:
         async with running(FolderLink([client], never_too_large), store.receive):
             await until(client.archive_folder.is_dir)
@@ -217,7 +217,7 @@ async def test_a_file_that_cannot_be_moved_is_received_once_and_moved_when_it_ca
 
 async def test_a_folder_that_goes_away_is_logged_once_and_served_again(tmp_path: Path) -> None:
     """A network share may come and go."""
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     with capture_logs() as logs:
         async with running(FolderLink([client], never_too_large), store.receive):
             await until(client.archive_folder.is_dir)
@@ -232,7 +232,7 @@ async def test_a_folder_that_goes_away_is_logged_once_and_served_again(tmp_path:
 
 async def test_a_newer_file_of_the_same_name_is_not_archived_unread(tmp_path: Path) -> None:
     """A client that replaces its file while we read it has both versions received."""
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     drop(client, "a.csv", b"first")
 
     async def replace_meanwhile(arrival: Arrival) -> None:
@@ -243,24 +243,26 @@ async def test_a_newer_file_of_the_same_name_is_not_archived_unread(tmp_path: Pa
     async with running(FolderLink([client], never_too_large), replace_meanwhile):
         await until(lambda: len(store.arrivals) == 2 and not names(client.in_folder))
     assert [arrival.raw for arrival in store.arrivals] == [b"first", b"second"]
-    assert (client.archive_folder / marked("a.csv", digest_of(b"second")[:16])).read_bytes() == b"second"
+    assert (
+        client.archive_folder / tag_file_name("a.csv", digest_of(b"second")[:16])
+    ).read_bytes() == b"second"
 
 
 def test_a_file_that_grows_while_it_is_read_is_left_for_later(tmp_path: Path) -> None:
     """A half written file is never taken for a whole one."""
     file = tmp_path / "a.csv"
     file.write_bytes(b"half")
-    seen = identity_of(file)
+    seen = stat_identity(file)
     with file.open("ab") as growing:
         growing.write(b" and half")
-    with pytest.raises(StillChangingError):
-        read_whole(file, seen)
-    assert read_whole(file, identity_of(file)) == b"half and half"
+    with pytest.raises(FileChangingError):
+        read_complete(file, seen)
+    assert read_complete(file, stat_identity(file)) == b"half and half"
 
 
 async def test_links_folders_and_pipes_are_left_and_logged_once(tmp_path: Path) -> None:
     """Nobody can make the daemon read another file through its folder, or wait for ever on a pipe."""
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     secret = tmp_path / "secret.csv"
     secret.write_bytes(b"not yours")
     drop(client, "z.csv", b"trades")
@@ -280,7 +282,7 @@ async def test_links_folders_and_pipes_are_left_and_logged_once(tmp_path: Path) 
 
 async def test_an_unreadable_file_is_logged_once_and_taken_when_it_can_be_read(tmp_path: Path) -> None:
     """A wrong permission is mended by the permission alone."""
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     drop(client, "a.csv", b"trades")
     (client.in_folder / "a.csv").chmod(0)
     if os.access(client.in_folder / "a.csv", os.R_OK):
@@ -296,18 +298,18 @@ async def test_an_unreadable_file_is_logged_once_and_taken_when_it_can_be_read(t
 
 async def test_a_file_over_the_limit_is_refused_unread_and_kept(tmp_path: Path) -> None:
     """A 50 MB file costs no memory, is answered, and is not lost; a crash asks for the same refusal again."""
-    client, store = client_in(tmp_path), Store()
-    refused: list[Oversized] = []
+    client, store = client_in(tmp_path), FakeInbox()
+    refused: list[OversizedInput] = []
     client.in_folder.mkdir(parents=True)
     with (client.in_folder / ".big").open("wb") as sparse:
         sparse.truncate(50_000_000)
     (client.in_folder / ".big").rename(client.in_folder / "big.csv")
 
-    async def crash(oversized: Oversized) -> None:
+    async def crash(oversized: OversizedInput) -> None:
         refused.append(oversized)
         raise RuntimeError("killed here")
 
-    async def refuse(oversized: Oversized) -> None:
+    async def refuse(oversized: OversizedInput) -> None:
         refused.append(oversized)
 
     tracemalloc.start()
@@ -336,7 +338,7 @@ async def test_a_file_over_the_limit_is_refused_unread_and_kept(tmp_path: Path) 
 @pytest.mark.skipif(sys.platform == "darwin", reason="its file system refuses such names")
 async def test_names_that_are_long_or_not_utf_8_are_taken(tmp_path: Path) -> None:
     """A name can be neither too long to archive nor impossible to store."""
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     long_name = "長" * 83 + ".csv"
     drop(client, os.fsdecode(b"\x94z\x95\xaa.csv"), b"CP932 name")
     drop(client, long_name, b"long name")
@@ -351,7 +353,7 @@ async def test_names_that_are_long_or_not_utf_8_are_taken(tmp_path: Path) -> Non
 
 async def test_one_client_in_trouble_does_not_hold_up_another(tmp_path: Path) -> None:
     """Each client is served by itself."""
-    broken, sound, store = client_in(tmp_path, "broken"), client_in(tmp_path, "sound"), Store()
+    broken, sound, store = client_in(tmp_path, "broken"), client_in(tmp_path, "sound"), FakeInbox()
     (tmp_path / "broken").write_bytes(b"a file where a folder should be")
     drop(sound, "a.csv", b"trades")
     with capture_logs() as logs:
@@ -381,7 +383,7 @@ async def test_clients_come_and_go_while_a_large_file_is_read(
 ):
     """Whose settings stay is not disturbed. One that changes has its file handed over again, by its name."""
     monkeypatch.setattr(client_tasks, "UNBROKEN_SECONDS_MAX", 0.01)
-    reads, comes, offered, store = client_in(tmp_path, "reads"), client_in(tmp_path, "comes"), [], Store()
+    reads, comes, offered, store = client_in(tmp_path, "reads"), client_in(tmp_path, "comes"), [], FakeInbox()
     settings = {
         one.client: FolderLinkSettings.model_validate(one.model_dump(exclude={"client"}))
         for one in (reads, comes)

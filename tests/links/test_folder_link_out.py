@@ -4,10 +4,10 @@ import resource
 from pathlib import Path
 
 import pytest
-from folder_scene import Store, client_in, drop, names, never_too_large, running, until
+from folder_scene import FakeInbox, client_in, drop, names, never_too_large, running, until
 from structlog.testing import capture_logs
 
-from adapters.link import ClientAwayError, Delivery
+from adapters.link import ClientUnreachableError, Delivery
 from adapters.links.folder.link import FolderLink
 
 
@@ -15,7 +15,7 @@ async def test_deliveries_become_whole_files_named_after_their_ids(tmp_path: Pat
     """A client finds results and refusals in their folders, and a repeat is the same file."""
     client = client_in(tmp_path)
     link = FolderLink([client], never_too_large)
-    async with running(link, Store().receive):
+    async with running(link, FakeInbox().receive):
         await until(client.archive_folder.is_dir)
         for _ in range(2):
             await link.send(Delivery("r-1", "fund house", "result", b"matched"))
@@ -34,8 +34,8 @@ async def test_answers_to_a_file_are_named_after_it(tmp_path: Path) -> None:
     client = client_in(tmp_path, answers_together=True)
     link = FolderLink([client], never_too_large)
     assert (
-        link.collects("fund house"),
-        FolderLink([client_in(tmp_path)], never_too_large).collects("fund house"),
+        link.collection_seconds("fund house"),
+        FolderLink([client_in(tmp_path)], never_too_large).collection_seconds("fund house"),
     ) == (
         10.0,
         None,
@@ -61,14 +61,14 @@ async def test_a_delivery_that_cannot_be_written_stays_queued(tmp_path: Path) ->
     """A share that is away or a full disk delays a result, and leaves no half written file."""
     client = client_in(tmp_path)
     link = FolderLink([client], never_too_large)
-    with pytest.raises(ClientAwayError, match="No such file or directory"):
+    with pytest.raises(ClientUnreachableError, match="No such file or directory"):
         await link.send(Delivery("r-1", "fund house", "result", b"matched"))
     client.out_folder.mkdir(parents=True)
     limits = resource.getrlimit(resource.RLIMIT_FSIZE)
     try:
         # The nearest thing to a full disk that needs no disk: the kernel refuses to write beyond this size.
         resource.setrlimit(resource.RLIMIT_FSIZE, (100, limits[1]))
-        with pytest.raises(ClientAwayError, match="File too large"):
+        with pytest.raises(ClientUnreachableError, match="File too large"):
             await link.send(Delivery("r-1", "fund house", "result", b"x" * 200))
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, limits)
@@ -80,7 +80,7 @@ async def test_a_delivery_that_cannot_be_written_stays_queued(tmp_path: Path) ->
 
 async def test_a_folder_that_is_gone_is_told_before_an_answer_needs_it(tmp_path: Path) -> None:
     """A share that is not mounted, and is back later. What comes in is read all the same."""
-    client, store = client_in(tmp_path), Store()
+    client, store = client_in(tmp_path), FakeInbox()
     link = FolderLink([client], never_too_large)
     async with running(link, store.receive):
         await until(client.archive_folder.is_dir)
@@ -102,7 +102,7 @@ async def test_what_a_crash_left_half_written_is_removed_at_the_start(tmp_path: 
     client.out_folder.mkdir(parents=True)
     (client.out_folder / ".yakujo-x.tmp").write_bytes(b"half")
     (client.out_folder / ".theirs.tmp").write_bytes(b"not ours")
-    async with running(FolderLink([client], never_too_large), Store().receive):
+    async with running(FolderLink([client], never_too_large), FakeInbox().receive):
         await until(lambda: names(client.out_folder) == [".theirs.tmp"])
 
 

@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 import pytest
 from pydantic import BaseModel, ConfigDict, Field
 
-from adapters.links.http.call import Call, RefusedError, asked_in, sent_in
+from adapters.links.http.call import HttpError, HttpRequest, parse_body, parse_query
 
 
 class Asked(BaseModel):
@@ -36,15 +36,15 @@ class Asked(BaseModel):
     ],
 )
 def test_a_query(name: str, value: str, told: str):
-    with pytest.raises(RefusedError) as refused:
-        asked_in(Call(client="alice", asked={name: value}), Asked)
+    with pytest.raises(HttpError) as refused:
+        parse_query(HttpRequest(client="alice", query={name: value}), Asked)
     [problem] = json.loads(refused.value.reply.body)["problems"]
     assert (problem["field"], problem["value"], problem["text"]) == (name, value, told)
 
 
 @pytest.mark.parametrize("body", [b"", b"{", b"[]", b"\xff", b'{"limit": []}', b'{"text": 5}'])
 def test_a_body(body: bytes):
-    with pytest.raises(RefusedError) as refused:
-        sent_in(Call(client="alice", body=body), Asked)
+    with pytest.raises(HttpError) as refused:
+        parse_body(HttpRequest(client="alice", body=body), Asked)
     [problem] = json.loads(refused.value.reply.body)["problems"]
     assert not re.search(r"Input|String|should", problem["text"]), problem

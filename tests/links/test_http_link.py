@@ -11,10 +11,10 @@ from http_scene import ACCOUNTS, BOB, Handlers, Server, listening, until
 from running_node import free_ports
 
 from adapters.link import Arrival, Delivery
-from adapters.links.http.access import Access
+from adapters.links.http.access import TokenAuthenticator
 from adapters.links.http.limits import HttpLimits
 from adapters.links.http.link import NO_ROOM, PAGE_BYTES_MAX, HttpLink, HttpSettings
-from adapters.links.http.server import Listening
+from adapters.links.http.server import ListenAddress
 from canonical.problems import Problem, Rule
 
 WRONG = Problem(field="/messages", rule=Rule.REQUIRED, text="missing: give a value")
@@ -35,7 +35,7 @@ class FakeMailbox:
         if not any(arrival.origin and one.origin == arrival.origin for one in self.stored):
             self.stored.append(arrival)
 
-    async def digest_of(self, _: str, origin: str) -> str | None:
+    async def find_digest(self, _: str, origin: str) -> str | None:
         """Of what is stored."""
         found = [one for one in self.stored if one.origin == origin]
         return hashlib.sha256(found[0].raw).hexdigest() if found else None
@@ -53,7 +53,7 @@ class FakeMailbox:
         """Always the same."""
         return 0
 
-    async def news(self, _: str, __: int) -> None:
+    async def wait_for_change(self, _: str, __: int) -> None:
         """Nothing ever changes here."""
         self.waiting += 1
         await asyncio.get_running_loop().create_future()
@@ -64,7 +64,8 @@ async def linked(mailbox: FakeMailbox) -> AsyncIterator[Server]:
     """A link that runs in front of a mailbox."""
     port = free_ports(1)
     link = HttpLink(
-        HttpSettings(Listening("127.0.0.1", port), Access(ACCOUNTS), HttpLimits(), 1_000), mailbox
+        HttpSettings(ListenAddress("127.0.0.1", port), TokenAuthenticator(ACCOUNTS), HttpLimits(), 1_000),
+        mailbox,
     )
     task = asyncio.create_task(link.run(mailbox.receive))
     try:

@@ -7,16 +7,16 @@ from contextlib import asynccontextmanager, suppress
 import pytest
 from http_scene import ALICE, BOB, SECONDS_MAX, Server, serving, until
 
-from adapters.links.http.call import RefusedError
-from adapters.links.http.connection import Connections
-from adapters.links.http.limits import HttpLimits, RequestLimits, stranger
-from adapters.links.http.peers import neighbourhood
+from adapters.links.http.call import HttpError
+from adapters.links.http.connection import ConnectionLimiter
+from adapters.links.http.limits import HttpLimits, RequestLimiter, anonymous_key
+from adapters.links.http.peers import normalize_address
 
 
 class Connection(asyncio.Transport):
     """One from an address."""
 
-    def __init__(self, address: str, connections: Connections) -> None:
+    def __init__(self, address: str, connections: ConnectionLimiter) -> None:
         super().__init__({"peername": (address, 1)})
         self.is_open = True
         self.connections = connections
@@ -27,38 +27,38 @@ class Connection(asyncio.Transport):
         self.is_open = False
 
 
-def opened(addresses: list[str], connections: Connections) -> list[Connection]:
+def opened(addresses: list[str], connections: ConnectionLimiter) -> list[Connection]:
     return [Connection(address, connections) for address in addresses]
 
 
 @pytest.fixture
-async def connections() -> Connections:
-    return Connections(asyncio.Protocol, 4, 1_000)
+async def connections() -> ConnectionLimiter:
+    return ConnectionLimiter(asyncio.Protocol, 4, 1_000)
 
 
-async def test_one_address_may_have_all_connections_until_another_needs_one(connections: Connections):
+async def test_one_address_may_have_all_connections_until_another_needs_one(connections: ConnectionLimiter):
     """As behind a proxy. Then the one goes that has waited longest."""
     office = opened(["192.0.2.1"] * 4, connections)
-    connections.begin(office[0])
+    connections.begin_request(office[0])
     connections.end(office[0])
     assert all(each.is_open for each in office)
     [home] = opened(["198.51.100.1"], connections)
     assert [each.is_open for each in (*office, home)] == [True, False, True, True, True]
 
 
-async def test_a_connection_under_way_stays(connections: Connections):
+async def test_a_connection_under_way_stays(connections: ConnectionLimiter):
     """And who has the most takes nobody's place."""
     office = opened(["192.0.2.1"] * 3, connections)
     [home] = opened(["198.51.100.1"], connections)
     for each in office:
-        connections.begin(each)
+        connections.begin_request(each)
     [late] = opened(["192.0.2.1"], connections)
     assert [each.is_open for each in (*office, home, late)] == [True] * 4 + [False]
     [other] = opened(["203.0.113.1"], connections)
     assert (home.is_open, other.is_open) == (False, True)
 
 
-async def test_addresses_of_one_network_of_ipv6_are_one(connections: Connections):
+async def test_addresses_of_one_network_of_ipv6_are_one(connections: ConnectionLimiter):
     many = opened([f"2001:db8::{number}" for number in range(3)], connections)
     [home] = opened(["2001:db8:0:1::1"], connections)
     [late] = opened(["2001:db8:0:2::1"], connections)
@@ -66,9 +66,9 @@ async def test_addresses_of_one_network_of_ipv6_are_one(connections: Connections
 
 
 def test_what_counts_as_one_address():
-    assert neighbourhood("::ffff:192.0.2.1") == neighbourhood("192.0.2.1") == "192.0.2.1"
-    assert neighbourhood("fe80::1%eth0") == "fe80::/64"
-    assert neighbourhood("::1") == "::1"
+    assert normalize_address("::ffff:192.0.2.1") == normalize_address("192.0.2.1") == "192.0.2.1"
+    assert normalize_address("fe80::1%eth0") == "fe80::/64"
+    assert normalize_address("::1") == "::1"
 
 
 async def test_a_new_connection_is_served_where_all_wait():
@@ -109,16 +109,16 @@ async def _following(server: Server, token: str) -> AsyncIterator[None]:
 def test_strangers_have_a_rate_for_each_address():
     """So nobody keeps a load balancer from asking how the node is, and none is remembered for long."""
     now = [0.0]
-    admission = RequestLimits(HttpLimits(burst=2, calls_per_second=1), lambda: now[0])
+    admission = RequestLimiter(HttpLimits(burst=2, calls_per_second=1), lambda: now[0])
 
     def is_let_in(client: str) -> bool:
-        with suppress(RefusedError), admission.admitted(client):
+        with suppress(HttpError), admission.request_slot(client):
             return True
         return False
 
-    assert [is_let_in(stranger("192.0.2.1")) for _ in range(3)] == [True, True, False]
-    assert is_let_in(stranger("198.51.100.1"))
+    assert [is_let_in(anonymous_key("192.0.2.1")) for _ in range(3)] == [True, True, False]
+    assert is_let_in(anonymous_key("198.51.100.1"))
     for number in range(1_000):
         now[0] += 1
-        assert is_let_in(stranger(f"203.0.113.{number}"))
+        assert is_let_in(anonymous_key(f"203.0.113.{number}"))
     assert len(admission._rates) < 20

@@ -6,7 +6,7 @@ from http_scene import ALICE, BOB, serving
 from structlog.testing import capture_logs
 
 from adapters.links.http.request_log import IDLE_SECONDS, TOGETHER_SECONDS, RequestLog
-from adapters.refused_logons import COUNTED_MAX, KEPT_MAX, RefusedLogonError, RefusedLogons
+from adapters.rejected_logons import COUNTED_MAX, KEPT_MAX, LogonRejectedError, RejectedLogonLog
 
 
 def requests(logged: list[Any]) -> list[tuple[Any, ...]]:
@@ -47,11 +47,11 @@ def test_requests_that_are_alike_share_a_line():
         for second in range(int(IDLE_SECONDS)):
             now[0] = float(second)
             for _ in range(50):
-                record.note("alice", "/v1/trades", 200)
-                record.note("alice", "/v1/answers", 200, is_empty=True)
-            record.note("bob", "/v1/trades", 200)
+                record.record("alice", "/v1/trades", 200)
+                record.record("alice", "/v1/answers", 200, is_empty=True)
+            record.record("bob", "/v1/trades", 200)
             record.tell(now[0])
-        record.note("alice", "/v1/answers", 200)
+        record.record("alice", "/v1/answers", 200)
         record.tell(float("inf"))
     found = requests(logged)
     told = {
@@ -79,11 +79,11 @@ async def test_wrong_and_missing_tokens_are_counted_by_address():
 
 def test_refused_logons_from_any_number_of_addresses_stay_few():
     """In memory and in the log; one that goes on is counted all the while."""
-    refused = RefusedLogons("refused")
+    refused = RejectedLogonLog("refused")
     with capture_logs() as logged:
         for number in range(5 * COUNTED_MAX):
-            refused.note(f"address {number}", RefusedLogonError("wrong"))
-            refused.note("steady", RefusedLogonError("wrong"))
+            refused.record(f"address {number}", LogonRejectedError("wrong"))
+            refused.record("steady", LogonRejectedError("wrong"))
     assert len(refused.last()) == KEPT_MAX
     assert (refused.last()[0].peer, refused.last()[0].times) == ("steady", 5 * COUNTED_MAX)
     assert len(logged) < COUNTED_MAX + 50

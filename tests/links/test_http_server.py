@@ -17,9 +17,9 @@ from cryptography.x509.oid import NameOID
 from http_scene import ACCOUNTS, ALICE, BOB, SECONDS_MAX, serving, until
 from structlog.testing import capture_logs
 
-from adapters.links.http.access import Access, Account, token_digest
+from adapters.links.http.access import ApiAccount, TokenAuthenticator, token_digest
 from adapters.links.http.limits import HttpLimits
-from adapters.links.http.server import HEAD_BYTES_MAX, Listening
+from adapters.links.http.server import HEAD_BYTES_MAX, ListenAddress
 
 
 def detail(problem: Any) -> str:
@@ -58,7 +58,7 @@ async def test_load_balancers_may_ask_for_the_head_alone():
 
 def test_a_token_is_one_clients():
     with pytest.raises(ValueError, match="same token"):
-        Access((*ACCOUNTS, Account("carol", (token_digest(BOB),))))
+        TokenAuthenticator((*ACCOUNTS, ApiAccount("carol", (token_digest(BOB),))))
 
 
 async def test_bodies_are_bounded():
@@ -159,11 +159,11 @@ def test_no_other_address_without_tls(tmp_path: Path):
     """Tokens and trades are never sent in clear over a network."""
     for host in ("0.0.0.0", "::", "192.0.2.1", "example.org"):  # noqa: S104 - refused, which is the point
         with pytest.raises(ValueError, match="certificate_file"):
-            Listening(host, 443)
+            ListenAddress(host, 443)
     for host in ("127.0.0.1", "::1", "localhost"):
-        assert Listening(host, 443).tls() is None
+        assert ListenAddress(host, 443).tls() is None
     with pytest.raises(ValueError, match="give both certificate_file and key_file"):
-        Listening("127.0.0.1", 443, certificate_file=tmp_path / "c.pem")
+        ListenAddress("127.0.0.1", 443, certificate_file=tmp_path / "c.pem")
 
 
 def test_what_is_wrong_with_a_certificate_or_its_key(tmp_path: Path):
@@ -177,7 +177,7 @@ def test_what_is_wrong_with_a_certificate_or_its_key(tmp_path: Path):
     }
     for (first, second), told in wrong.items():
         with pytest.raises(ValueError, match=re.escape(told)):
-            Listening("127.0.0.1", 443, first, second).tls()
+            ListenAddress("127.0.0.1", 443, first, second).tls()
 
 
 def test_a_certificate_in_another_form_is_refused_with_how_to_convert_it(tmp_path: Path):
@@ -199,7 +199,7 @@ def test_a_certificate_in_another_form_is_refused_with_how_to_convert_it(tmp_pat
         other.write_bytes(raw)
         for pair, told in (((other, key), of_certificate), ((certificate, other), of_key)):
             with pytest.raises(ValueError, match=re.escape(f"{other} holds no ")) as caught:
-                Listening("127.0.0.1", 443, *pair).tls()
+                ListenAddress("127.0.0.1", 443, *pair).tls()
             assert told in str(caught.value)
 
 

@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 from http_scene import ALICE, BOB, SECONDS_MAX, Server, serving, until
 
 from adapters.links.http.limits import HttpLimits
-from adapters.links.http.streams import event
+from adapters.links.http.streams import encode_event
 
 
 @asynccontextmanager
@@ -25,8 +25,8 @@ async def following(server: Server, token: str = ALICE) -> AsyncIterator[asyncio
 
 
 def test_an_event_is_written_as_the_standard_has_it():
-    assert event("answer", b'{"a":\n1}', "7") == b'id: 7\nevent: answer\ndata: {"a":\ndata: 1}\n\n'
-    assert event("trade", b"{}") == b"event: trade\ndata: {}\n\n"
+    assert encode_event("answer", b'{"a":\n1}', "7") == b'id: 7\nevent: answer\ndata: {"a":\ndata: 1}\n\n'
+    assert encode_event("trade", b"{}") == b"event: trade\ndata: {}\n\n"
 
 
 async def test_a_server_that_ends_lets_followers_go_in_order():

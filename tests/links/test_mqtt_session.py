@@ -17,11 +17,11 @@ from paho.mqtt.client import MQTTMessage
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
-from adapters.link import Arrival, ClientAwayError, Delivery, Oversized
-from adapters.links.mqtt.access import BrokerAccess
-from adapters.links.mqtt.arrivals import MqttMessage, MqttOrigins
-from adapters.links.mqtt.connection import BrokerConnection
+from adapters.link import Arrival, ClientUnreachableError, Delivery, OversizedInput
+from adapters.links.mqtt.access import MqttEndpoint
+from adapters.links.mqtt.connection import MqttConnection
 from adapters.links.mqtt.link import MqttLink
+from adapters.links.mqtt.origins import MqttMessage, MqttOrigins
 from adapters.links.mqtt.settings import MqttLinkSettings
 
 IN, OUT, STATUS, REPLIES = "funds/orders", "funds/answers", "funds/status", "funds/replies/7"
@@ -34,13 +34,13 @@ class Node:
 
     def __init__(self) -> None:
         self.arrivals: dict[str, Arrival] = {}
-        self.oversized: list[Oversized] = []
+        self.oversized: list[OversizedInput] = []
 
     async def receive(self, arrival: Arrival) -> None:
         """The same origin again is not stored twice."""
         self.arrivals.setdefault(arrival.origin, arrival)
 
-    async def refused_unread(self, oversized: Oversized) -> None:
+    async def refused_unread(self, oversized: OversizedInput) -> None:
         """It would be answered."""
         self.oversized.append(oversized)
 
@@ -104,7 +104,7 @@ async def deliver(link: MqttLink, delivery: Delivery) -> None:
     while True:
         try:
             return await link.send(delivery)
-        except ClientAwayError:
+        except ClientUnreachableError:
             await asyncio.sleep(0.02)
 
 
@@ -190,7 +190,7 @@ async def test_a_broker_that_restarts(tmp_path: Path, broker: Broker) -> None:
             await until(lambda: node.raw() == [b"order", b"order"])
         await asyncio.to_thread(broker.end)
         await until(lambda: "no connection to the MQTT broker" in "".join(link.faults().values()))
-        with pytest.raises(ClientAwayError):
+        with pytest.raises(ClientUnreachableError):
             await link.send(ANSWER)
         await asyncio.to_thread(broker.start)
         async with listening(broker, OUT) as (client, heard):
@@ -213,19 +213,19 @@ def test_what_a_broker_sends_again(tmp_path: Path) -> None:
     assert again[0] != again[1]
     assert early not in again
     assert second.reply(wanted).correlation == b""  # as the last of the same content says
-    second.parted()
+    second.on_clean_disconnect()
     second.connected()
     assert second.of([MqttMessage(b"late", 4)], 102.0)[0] not in again
 
 
 async def test_what_a_broker_repeats_while_it_is_being_stored(broker: Broker) -> None:
     """A busy node has not read a message yet when the broker sends it again: it is one all the same."""
-    access = BrokerAccess("127.0.0.1", broker.port, broker.version == "5", None, None, None)
-    async with BrokerConnection(access, "node", None) as connection:
+    access = MqttEndpoint("127.0.0.1", broker.port, broker.version == "5", None, None, None)
+    async with MqttConnection(access, "node", None) as connection:
         await connection.subscribe(IN)
         async with listening(broker) as (client, _):
             await client.publish(IN, "order", qos=1)
-        lots = connection.lots()
+        lots = connection.batches()
         [message] = await anext(lots)
         again = MQTTMessage(message.number, IN.encode())
         again.payload, again.qos, again.dup = message.raw, 1, True

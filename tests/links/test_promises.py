@@ -11,7 +11,7 @@ import pytest
 from fix_peers import Inbox, until
 
 from adapters.catalog import LINKS
-from adapters.link import Arrival, ClientAwayError, Delivery, Link, Receive
+from adapters.link import Arrival, ClientUnreachableError, Delivery, Link, Receive
 
 SENT = [kind for kind, row in LINKS.items() if row.make is not None]
 NAMES = [f"N{number:02}" for number in range(20)]
@@ -43,7 +43,7 @@ async def running(link: Link, receive: Receive) -> AsyncIterator[None]:
 async def deliver(link: Link, name: str, raw: bytes) -> None:
     """Send as the delivery queue does: again, under the same id, until it is taken."""
     while True:
-        with suppress(ClientAwayError):
+        with suppress(ClientUnreachableError):
             return await link.send(Delivery(name, "client", "result", raw))
         await asyncio.sleep(0.02)
 
@@ -93,7 +93,7 @@ async def test_what_was_not_stored_comes_again(client: Any, tmp_path: Path) -> N
 async def test_a_client_that_is_away_hears_later(client: Any, tmp_path: Path) -> None:
     """The delivery stays with its queue until the client can be reached."""
     link = link_to(client, tmp_path)
-    with pytest.raises(ClientAwayError):
+    with pytest.raises(ClientUnreachableError):
         await link.send(Delivery("later", "client", "result", client.message("LATER")))
 
     async def receive(_: Arrival) -> None:

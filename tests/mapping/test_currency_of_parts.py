@@ -5,7 +5,7 @@ import re
 from iso_trade import NAME, text_of
 from mapping_scene import codec, given_for, mapping
 
-from adapters.mapping.mapping import read
+from adapters.mapping.mapping import read_native
 
 FUND = text_of(
     quantity="<Qty><FaceAmt>1000</FaceAmt></Qty>",
@@ -21,7 +21,7 @@ def without(text: str, *names: str) -> str:
 
 def block_currency(*texts: str) -> str:
     parts = [codec(NAME).decode(text.encode())[0] for text in texts]
-    said = read(mapping(NAME), parts, given_for(NAME))
+    said = read_native(mapping(NAME), parts, given_for(NAME))
     assert said.problems == ()
     return said.messages[0].block.price.currency
 

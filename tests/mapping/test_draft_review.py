@@ -9,9 +9,9 @@ from openpyxl import Workbook
 from typer.testing import CliRunner
 
 from node.commands.map import map as map_command
-from node.mappings.chosen import chosen
-from node.mappings.start import started, written
-from node.mappings.trial import tried
+from node.mappings.new_mapping import draft_new_mapping, save_new_mapping
+from node.mappings.selection import select_mapping
+from node.mappings.trial import try_mappings
 
 TRADE = {"Ref": "T1", "Trade Date": "2026-12-25", "Settle Date": "2026-12-29", "Broker": "EXSCJPJT"}
 TRADE |= {"Side": "Buy", "Code": "7203", "Fund": "F1", "Qty": "1000", "Price": "2850"}
@@ -48,9 +48,9 @@ def workbook(rows: list, formats: dict | None = None, merged: tuple = (), title:
 
 def read(folder: Path, sample: bytes, file: bytes = b"") -> list[dict[str, str]]:
     """Draft a mapping, delete what is undecided, and return the values or problems of each message."""
-    written(started(sample, "trades", None), path := folder / "trades.toml")
+    save_new_mapping(draft_new_mapping(sample, "trades", None), path := folder / "trades.toml")
     path.write_text(re.sub(r"(?s)undecided = \[.*?\n\]\n", "", path.read_text("utf-8")), "utf-8")
-    messages = tried(file or sample, {"trades": chosen(str(path), file or sample)}).messages
+    messages = try_mappings(file or sample, {"trades": select_mapping(str(path), file or sample)}).messages
     return [
         {f.canonical: f.problem or f.value for f in one.fields} | {"ok": not one.rejected} for one in messages
     ]
@@ -111,7 +111,7 @@ UNDECIDED = {
 @pytest.mark.parametrize("case", UNDECIDED)
 def test_what_a_draft_may_read_wrongly_is_undecided(case: str):
     sample, expected = UNDECIDED[case]
-    assert expected in "\n".join(started(sample, "trades", None).undecided)
+    assert expected in "\n".join(draft_new_mapping(sample, "trades", None).undecided)
 
 
 DECIDED = {
@@ -129,7 +129,7 @@ DECIDED = {
 
 @pytest.mark.parametrize("case", DECIDED)
 def test_a_clear_sample_leaves_nothing_undecided(tmp_path: Path, case: str):
-    assert started(DECIDED[case], "trades", None).undecided == ()
+    assert draft_new_mapping(DECIDED[case], "trades", None).undecided == ()
     assert all(message["ok"] for message in read(tmp_path, DECIDED[case]))
 
 
@@ -146,7 +146,7 @@ def test_an_undecided_draft_passes_neither_check_nor_try(tmp_path: Path):
 
 def test_a_currency_in_the_name_of_the_price_is_read(tmp_path: Path):
     sample = table({"Price": "18.4"}, renamed={"Price": "Price (USD)"})
-    assert started(sample, "trades", None).undecided == ()
+    assert draft_new_mapping(sample, "trades", None).undecided == ()
     assert read(tmp_path, sample)[0]["block/price"] == "18.4 USD"
 
 

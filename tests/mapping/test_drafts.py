@@ -8,23 +8,25 @@ from pathlib import Path
 import pytest
 from mapping_scene import TESTS
 
-from node.mappings.chosen import chosen
-from node.mappings.start import started, written
-from node.mappings.trial import TriedFile, tried
+from node.mappings.new_mapping import draft_new_mapping, save_new_mapping
+from node.mappings.selection import select_mapping
+from node.mappings.trial import MappingTrial, try_mappings
 
 SAMPLES = TESTS.parent / "conf" / "samples"
 
 
-def trial(file: Path, mapping: str) -> TriedFile:
+def trial(file: Path, mapping: str) -> MappingTrial:
     """What a mapping makes of a file."""
-    one = chosen(mapping, file.read_bytes())
-    return tried(file.read_bytes(), {one.mapping.message: one})
+    one = select_mapping(mapping, file.read_bytes())
+    return try_mappings(file.read_bytes(), {one.mapping.message: one})
 
 
 def test_a_sample_that_ends_with_its_count_asks_for_one(tmp_path: Path):
     """A file that was cut off between two trades is then no shorter list."""
     text = (SAMPLES / "allocations.csv").read_bytes().decode("cp932")
-    written(started(f"{text}TRL,2\r\n".encode("cp932"), "orders", None), tmp_path / "orders.toml")
+    save_new_mapping(
+        draft_new_mapping(f"{text}TRL,2\r\n".encode("cp932"), "orders", None), tmp_path / "orders.toml"
+    )
     for end, rejected in (("TRL,2\r\n", 0), ("", 1)):
         (tmp_path / "sample.csv").write_bytes(f"{text}{end}".encode("cp932"))
         assert trial(tmp_path / "sample.csv", str(tmp_path / "orders.toml")).rejected == rejected
@@ -35,7 +37,7 @@ def test_a_sample_whose_count_includes_other_lines_says_how_many(has_header: boo
     text = (SAMPLES / "allocations.csv").read_bytes().decode("cp932")
     lines = text.splitlines(keepends=True)[0 if has_header else 1 :]
     sample = "".join([*lines, f"TRL,{len(lines) + 1}\r\n"]).encode("cp932")
-    layout = tomllib.loads(started(sample, "orders", None).file)["layout"]
+    layout = tomllib.loads(draft_new_mapping(sample, "orders", None).file)["layout"]
     assert (layout["counted"], layout["counted_besides"]) == (True, 1 + has_header)
 
 
@@ -48,7 +50,7 @@ BONDS = """Ref;Portfolio;ISIN;Direction;Trade Date;Settle Date;Face Amount;Price
 def test_the_prices_of_bonds_are_in_percent(tmp_path: Path):
     """They are those of one unit of the face amount, as in messages of the standards."""
     (tmp_path / "bonds.csv").write_text(BONDS)
-    written(started(BONDS.encode(), "bonds", None), tmp_path / "bonds.toml")
+    save_new_mapping(draft_new_mapping(BONDS.encode(), "bonds", None), tmp_path / "bonds.toml")
     found = trial(tmp_path / "bonds.csv", str(tmp_path / "bonds.toml"))
     prices = [f.value for one in found.messages for f in one.fields if f.canonical == "block/price"]
     assert (found.rejected, prices) == (0, ["0.985 USD", "1.0125 USD"])
@@ -69,7 +71,9 @@ def test_columns_are_known_by_the_names_that_systems_give_them(tmp_path: Path, h
     rows = [f"{terms},F1,Growth,20000,2845.5,56910,5691,56972601"]
     rows += [f"{terms},F2,Value,10000,2845.5,28455,2845,28486300"]
     (tmp_path / "sample.csv").write_text("\n".join([header, *rows]))
-    written(started((tmp_path / "sample.csv").read_bytes(), "orders", None), tmp_path / "orders.toml")
+    save_new_mapping(
+        draft_new_mapping((tmp_path / "sample.csv").read_bytes(), "orders", None), tmp_path / "orders.toml"
+    )
     [message] = trial(tmp_path / "sample.csv", str(tmp_path / "orders.toml")).messages
     found = {field.canonical: field.value for field in message.fields}
     assert (message.reference, message.rejected, found["broker/bic"]) == ("100234", False, "EXSCJPJT")
@@ -89,7 +93,7 @@ IN_FIRST_ROW = FUNDS.replace("T1,7203,B,2026-11-20,2026-11-25,EXSCJPJT,2845.5,F2
 def test_the_funds_of_a_trade_are_joined(tmp_path: Path, sample: str):
     """By its number or, without one, by what was traded; also where it stands in its first row alone."""
     (tmp_path / "sample.csv").write_text(sample)
-    written(started(sample.encode(), "orders", None), tmp_path / "orders.toml")
+    save_new_mapping(draft_new_mapping(sample.encode(), "orders", None), tmp_path / "orders.toml")
     found = trial(tmp_path / "sample.csv", str(tmp_path / "orders.toml"))
     values = [{field.canonical: field.value for field in message.fields} for message in found.messages]
     assert found.rejected == 0
@@ -104,7 +108,9 @@ def test_a_currency_in_a_part_of_its_own_is_used(tmp_path: Path):
     trade |= {"side": {"code": "B"}, "dates": {"trade": "2026-11-19T15:30:00Z", "settlement": "2026-11-25"}}
     trade |= {"price": price, "quantity": 100, "funds": [{"account": {"id": "F1"}, "quantity": 100}]}
     (tmp_path / "sample.json").write_text(json.dumps({"trades": [trade]}))
-    written(started((tmp_path / "sample.json").read_bytes(), "orders", None), tmp_path / "orders.toml")
+    save_new_mapping(
+        draft_new_mapping((tmp_path / "sample.json").read_bytes(), "orders", None), tmp_path / "orders.toml"
+    )
     [message] = trial(tmp_path / "sample.json", str(tmp_path / "orders.toml")).messages
     found = {field.canonical: field.value for field in message.fields}
     assert not message.rejected
@@ -124,7 +130,9 @@ def test_one_fund_alone_is_a_list_where_another_trade_has_several(tmp_path: Path
     ]
     text = "".join(f"<Trade TradeID='T{n}'>{terms}{funds}</Trade>" for n, funds in enumerate(trades))
     (tmp_path / "sample.xml").write_text(f"<Trades>{text}</Trades>")
-    written(started((tmp_path / "sample.xml").read_bytes(), "orders", None), tmp_path / "orders.toml")
+    save_new_mapping(
+        draft_new_mapping((tmp_path / "sample.xml").read_bytes(), "orders", None), tmp_path / "orders.toml"
+    )
     found = trial(tmp_path / "sample.xml", str(tmp_path / "orders.toml"))
     values = [{field.canonical: field.value for field in message.fields} for message in found.messages]
     assert found.rejected == 0
@@ -142,7 +150,7 @@ def test_a_list_of_fields_may_give_places_from_and_to(between: str):
     for row in rows[1:]:
         row[at] = f"{row[at]}{between}{int(row[at]) + int(row[size]) - 1}"
         row[size] = f"{row[size]}バイト"
-    usual = started(sample, "orders", None, text.encode())
+    usual = draft_new_mapping(sample, "orders", None, text.encode())
     for listed in (rows, [row[:size] + row[size + 1 :] for row in rows]):
         table = "\n".join(",".join(f'"{cell}"' for cell in row) for row in listed)
-        assert started(sample, "orders", None, table.encode()).file == usual.file
+        assert draft_new_mapping(sample, "orders", None, table.encode()).file == usual.file

@@ -7,12 +7,12 @@ from xml.etree import ElementTree
 import pytest
 from mapping_scene import FILES, mapping
 
-from adapters.formats.fix.dictionary import installed
-from adapters.formats.iso20022.tree import TREES, ElementGroup, group_of, tree
-from adapters.formats.swift_mt.layout import Sequence, layout
+from adapters.formats.fix.dictionary import get_installed_path
+from adapters.formats.iso20022.tree import TREES, ElementGroup, get_group, load_tree
+from adapters.formats.swift_mt.layout import MtSequence, load_layout
 from adapters.formats.swift_mt.messages import MESSAGES
 from adapters.mapping.field_classes import field_classes
-from adapters.mapping.field_readers import field_readers
+from adapters.mapping.field_readers import list_field_readers
 from adapters.mapping.rules import MappingFile
 
 FIX_DICTIONARIES = ("FIX.4.2", "FIX.4.4", "FIX.5.0SP2", "FIXT.1.1")
@@ -28,7 +28,7 @@ def reading(kind: str, *, custodian: bool = False) -> list[MappingFile]:
 @cache
 def fix_fields(version: str) -> set[tuple[str, ...]]:
     """Each field of the messages that are read, as the names and tags of it and of all that contains it."""
-    root = ElementTree.parse(installed(version)).getroot()  # noqa: S314  installed with quickfix
+    root = ElementTree.parse(get_installed_path(version)).getroot()  # noqa: S314  installed with quickfix
     tags = {field.attrib["name"]: field.attrib["number"] for field in root.iterfind("fields/field")}
     components = {part.attrib["name"]: part for part in root.iterfind("components/component")}
 
@@ -88,7 +88,7 @@ def test_material_fix_fields_are_looked_for_wherever_the_dictionaries_have_them(
     assert {place for place in missed if not place.startswith("552/78/")} == set()
 
 
-def mt_places(sequence: Sequence, outer: str = "") -> Iterator[str]:
+def mt_places(sequence: MtSequence, outer: str = "") -> Iterator[str]:
     yield from (outer + name for name in sequence.places)
     for name, inner in sequence.sequences.items():
         yield from mt_places(inner, f"{outer}{name}/")
@@ -106,11 +106,11 @@ def places_of(kind: str, *, custodian: bool) -> set[str]:
     """Each field of the messages of a format that are read, from custodians or from the two sides."""
     if kind == "swift_mt":
         types = [each for each in MESSAGES if each not in INSTRUCTIONS and each.startswith("54") is custodian]
-        return {place for top in map(layout, types) if top for place in mt_places(top)}
+        return {place for top in map(load_layout, types) if top for place in mt_places(top)}
     read = {each.message[:8] for each in reading(kind, custodian=custodian)}
-    documents = (group_of(tree(name)) for name in set(TREES.values()) if name[:8] in read)
+    documents = (get_group(load_tree(name)) for name in set(TREES.values()) if name[:8] in read)
     return {
-        place for each in documents for body in each.members.values() for place in iso_places(group_of(body))
+        place for each in documents for body in each.members.values() for place in iso_places(get_group(body))
     }
 
 
@@ -149,7 +149,7 @@ def test_every_mt_field_and_iso_element_has_a_class(kind: str, *, custodian: boo
 def test_places_classed_as_read_are_read_by_a_shipped_mapping(kind: str):
     classes = field_classes(kind)
     for custodian, listed in ((False, classes.read), (True, classes.custodian.read)):
-        read = {each.place for one in reading(kind, custodian=custodian) for each in field_readers(one)}
+        read = {each.place for one in reading(kind, custodian=custodian) for each in list_field_readers(one)}
         assert [at for at in listed if not any(is_within(at, p) or is_within(p, at) for p in read)] == []
 
 

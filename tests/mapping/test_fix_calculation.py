@@ -6,10 +6,10 @@ import pytest
 from fix_peers import Inbox, deliver, free_port, running, session, until, value
 from mapping_scene import SAMPLES, codec, fix_bytes, mapping, written_bytes
 from test_many_differences import heard
-from test_mappings_golden import BESIDE
+from test_mappings_golden import EXAMPLE_CONTEXT
 
-from adapters.format import Decoded, Fields
-from adapters.mapping.mapping import write
+from adapters.format import Fields, NativeMessage
+from adapters.mapping.mapping import write_native
 from canonical.message import Role
 
 pytest.importorskip("quickfix")
@@ -29,7 +29,7 @@ def body(raw: bytes) -> Fields:
 def sent(raw: bytes) -> bytes:
     """A message as it is handed to the engine."""
     [decoded] = codec("fix44/J").decode(raw)
-    return bytes(codec("fix44/J").encode([Decoded(decoded.message, body(raw))]))
+    return bytes(codec("fix44/J").encode([NativeMessage(decoded.message, body(raw))]))
 
 
 def answers() -> list[bytes]:
@@ -37,7 +37,9 @@ def answers() -> list[bytes]:
     calculated = (TOLD / "AS.calculation" / "asked" / "written.fix").read_bytes()
     return [
         calculated,
-        *written_bytes("fix44/P", write(mapping("fix44/P"), heard(150, Role.INVESTOR), BESIDE)),
+        *written_bytes(
+            "fix44/P", write_native(mapping("fix44/P"), heard(150, Role.INVESTOR), EXAMPLE_CONTEXT)
+        ),
     ]
 
 

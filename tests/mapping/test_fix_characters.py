@@ -3,7 +3,7 @@
 import pytest
 from mapping_scene import fix_bytes
 
-from adapters.links.fix.characters import for_client
+from adapters.links.fix.characters import build_transcoder
 from adapters.links.fix.settings import FixSession
 
 TEXT = "ファンド違い\U0001f642"  # the last one is in none of the Japanese sets
@@ -21,7 +21,7 @@ def session(charset: str) -> FixSession:
 @pytest.mark.parametrize("charset", ["Shift_JIS", "EUC-JP", "ISO-2022-JP"])
 def test_encoded_text_is_in_the_clients_own_set(charset: str):
     """Also in accounts; lengths and checksum count the new bytes, and everything else stays."""
-    written = for_client(session(charset))(MESSAGE)
+    written = build_transcoder(session(charset))(MESSAGE)
     data = "ファンド違い?".encode(charset)
     assert b"\x01347=%s\x01" % charset.encode() in written
     for length, tag in ((b"354", b"355"), (b"360", b"361")):
@@ -33,5 +33,5 @@ def test_encoded_text_is_in_the_clients_own_set(charset: str):
 
 def test_what_needs_no_change_passes_as_it_is():
     plain = fix_bytes("35=P|49=YAKUJO|56=MANAGER|34=7|52=20261120-06:31:02|70=J1|87=3|58=ok|")
-    assert for_client(session("Shift_JIS"))(plain) is plain
-    assert for_client(session("UTF-8"))(MESSAGE) == MESSAGE
+    assert build_transcoder(session("Shift_JIS"))(plain) is plain
+    assert build_transcoder(session("UTF-8"))(MESSAGE) == MESSAGE

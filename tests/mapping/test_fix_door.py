@@ -3,10 +3,10 @@
 import pytest
 from mapping_scene import GIVEN, codec, fix_bytes, mapping
 
-from adapters.format import Decoded
+from adapters.format import NativeMessage
 from adapters.formats.fix.scan import GROUP_ENTRIES_MAX
-from adapters.mapping.mapping import Read, read
-from adapters.mapping.objections import passed_over
+from adapters.mapping.mapping import MappingResult, read_native
+from adapters.mapping.objections import list_ignored_problems
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Rule
 
 SECURITY = "55=7203|48=JP3633400001|22=4"
@@ -21,10 +21,10 @@ AK = (
 )
 
 
-def heard(kind: str, text: str) -> tuple[Read, Decoded]:
+def heard(kind: str, text: str) -> tuple[MappingResult, NativeMessage]:
     raw = fix_bytes(f"35={kind}|49=CLIENT|56=SP|34=2|52=20261113-01:00:00|{text}|")
     [decoded] = codec(f"fix44/{kind}").decode(raw)
-    return read(mapping(f"fix44/{kind}"), [decoded], GIVEN), decoded
+    return read_native(mapping(f"fix44/{kind}"), [decoded], GIVEN), decoded
 
 
 @pytest.mark.parametrize(
@@ -61,7 +61,7 @@ def test_what_does_not_belong_is_passed_over_and_told(
         text = text.replace(old, new, 1)
     told, decoded = heard(kind, text)
     assert (told.messages, told.problems) == (heard(kind, sound)[0].messages, ())
-    assert {problem.field for problem in passed_over(mapping(f"fix44/{kind}"), decoded)} == fields
+    assert {problem.field for problem in list_ignored_problems(mapping(f"fix44/{kind}"), decoded)} == fields
 
 
 @pytest.mark.parametrize(
@@ -94,7 +94,7 @@ def test_own_tag_that_the_mapping_reads_is_not_passed_over() -> None:
     _, decoded = heard("J", J.replace("70=J1", "70=J1|9001=C7"))
     own = mapping("fix44/J").model_dump(exclude_unset=True)
     own["field"] = [each | {"at": ("9001",)} if each["at"] == ("793",) else each for each in own["field"]]
-    assert passed_over(type(mapping("fix44/J")).model_validate(own), decoded) == []
+    assert list_ignored_problems(type(mapping("fix44/J")).model_validate(own), decoded) == []
 
 
 def test_endless_groups_cost_no_more_than_their_bytes() -> None:
@@ -109,5 +109,5 @@ def test_endless_groups_cost_no_more_than_their_bytes() -> None:
 def test_nothing_is_read_from_what_is_only_sent():
     """A client's file may name such a mapping under [reads]: the client hears that, not of an error here."""
     decoded = codec("fix44/Q").decode(fix_bytes("35=Q|49=A|56=B|34=2|52=20261120-06:30:00|17=E1|127=A|"))
-    told = [problem.text for problem in read(mapping("fix44/Q"), decoded, GIVEN).problems]
+    told = [problem.text for problem in read_native(mapping("fix44/Q"), decoded, GIVEN).problems]
     assert told == ["nothing is read from Q, which is only sent to you: send it no more"]

@@ -14,7 +14,7 @@ from pydantic import BaseModel
 from test_mapping_answers import FIELDS, answer
 
 from adapters.formats.fix.settings import FixSettings
-from adapters.mapping.mapping import write
+from adapters.mapping.mapping import write_native
 from canonical.answer import Answer, AnswerStatus, Finality, FundAnswer
 from canonical.finality import with_finality
 from canonical.identifiers import FundAccount
@@ -45,7 +45,7 @@ def test_every_answer_is_valid_in_its_version(name: str):
         for reason in ("", "sum", *FIELDS, *(rule.value for rule in Rule)) if explained else ("",):
             for finality in Finality:
                 told = with_finality(answer(status, reason), finality)
-                for piece in written_bytes(name, write(mapping(name), told, BESIDE)):
+                for piece in written_bytes(name, write_native(mapping(name), told, BESIDE)):
                     assert_valid(FIX_VERSIONS[name.partition("/")[0]], piece)
 
 
@@ -65,7 +65,7 @@ def test_what_fix44_writes_is_valid_in_fix50sp2(case: Path):
     told = (case / "object.json").read_bytes()
     is_answer = "status" in json.loads(told)
     value: BaseModel = Answer.model_validate_json(told) if is_answer else MESSAGE.validate_json(told)
-    pieces = written_bytes(name, write(mapping(name), value, BESIDE))
+    pieces = written_bytes(name, write_native(mapping(name), value, BESIDE))
     assert pieces
     for piece in pieces:
         assert_valid(FIX_VERSIONS[name.partition("/")[0]], piece)
@@ -88,7 +88,7 @@ def test_copies_are_valid_in_fix42(case: Path):
     """A manager on FIX 4.2 gets the broker's notice as ExecutionReport and its figures as Allocation."""
     name = {"AS": "fix42/8", "AK": "fix42/J.calculated"}[case.parent.name]
     copied = MESSAGE.validate_json((case / "object.json").read_bytes())
-    [piece] = written_bytes(name, write(mapping(name), copied, BESIDE))
+    [piece] = written_bytes(name, write_native(mapping(name), copied, BESIDE))
     assert_valid("FIX.4.2", piece)
 
 
@@ -104,7 +104,7 @@ def test_a_match_within_tolerance_says_what_is_allowed(tolerance: Tolerance, sai
     unlike = Difference(field="net", broker="1002", investor="1000", tolerance=tolerance, within=True)
     fund = FundAnswer(account=FundAccount(code="F1"), status=Status.WITHIN_TOLERANCE, differences=(unlike,))
     told = answer(AnswerStatus.WITHIN_TOLERANCE).model_copy(update={"funds": (fund,)})
-    [piece] = written_bytes("fix50sp2/AU", write(mapping("fix50sp2/AU"), told, BESIDE))
+    [piece] = written_bytes("fix50sp2/AU", write_native(mapping("fix50sp2/AU"), told, BESIDE))
     assert_valid("FIXT.1.1", piece)
     group = f"|2772=1|2773=5|2774=11|2775=net|2776=1000|2777=1002|{said}"
     assert group in piece.decode().replace("\x01", "|")

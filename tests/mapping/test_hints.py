@@ -2,59 +2,59 @@
 
 import pytest
 
-from adapters.layout import Column
-from node.mappings.hints import Hints, find_cancel_word, find_format_hints, find_hints, strip_hints
-from node.mappings.meanings import guessed
+from adapters.layout import SampleColumn
+from node.mappings.column_guess import guess_columns
+from node.mappings.hints import FigureHints, find_cancel_word, find_format_hints, find_hints, strip_hints
 
 TEXTS = {
-    Hints(): "ALL|TOP 10|TRY|Avg Price|千葉銀行|1,000株|1'000|10,000|dd/mm/yyyy|円谷|ハンドル|Lot No|EUR001|"
+    FigureHints(): "ALL|TOP 10|TRY|Avg Price|千葉銀行|1,000株|1'000|10,000|dd/mm/yyyy|円谷|ハンドル|Lot No|EUR001|"
     "口座|国内税|Price excl. commission|Operation|M Fund|(1,000)|T+2|株式約定連絡票（国内株式）|7203.T",
-    Hints(
+    FigureHints(
         "USD"
     ): "Price (USD)|Currency: USD|US$|単価（米ドル）|price_usd|PriceUSD|USD ($)|in U.S. dollars|USD 100",
-    Hints("EUR"): "€|ユーロ建|Kurs in Euro",
-    Hints("JPY"): "¥1,000|単価（円）|円建て|￥",
-    Hints("$"): "Price ($)|ドル",
-    Hints("GBX"): "Price (GBp)|in pence|GBX",
-    Hints("TRY"): "Price (TRY)|Currency: TRY",
-    Hints("?"): "USD/JPY|円・ユーロ",
-    Hints(
+    FigureHints("EUR"): "€|ユーロ建|Kurs in Euro",
+    FigureHints("JPY"): "¥1,000|単価（円）|円建て|￥",
+    FigureHints("$"): "Price ($)|ドル",
+    FigureHints("GBX"): "Price (GBp)|in pence|GBX",
+    FigureHints("TRY"): "Price (TRY)|Currency: TRY",
+    FigureHints("?"): "USD/JPY|円・ユーロ",
+    FigureHints(
         quantity_scale=1000
     ): "数量（千株）|thousand shares|単位：1,000株|Qty ('000 shs)|in thousands of shares",
-    Hints(quantity_scale=100): "百株|100株単位",
-    Hints(quantity_scale=10_000): "万口",
-    Hints("JPY", quantity_scale=1000): "（単位：千株、円）",
-    Hints("JPY", money_scale=1000): "千円|JPY '000|Unit: thousand yen|¥000|(unit: JPY 1,000)",
-    Hints("JPY", money_scale=10**6): "百万円",
-    Hints("USD", money_scale=10**6): "USD mn|US$m|USD in millions",
-    Hints("EUR", money_scale=1000): "TEUR|Tsd. EUR",
-    Hints(scale=1000): "in thousands|(000s)|単位：千|Qty (k)|Qty x1000",
-    Hints(scale=0): "Qty (lots)|単元|単価（1万口当たり）",
-    Hints(includes_tax=True): "手数料（税込）|内税|Comm incl. tax|incl. VAT|tax included|うち消費税",
-    Hints(includes_tax=False): "税抜|外税|Comm (excl.)|excl. VAT|tax not included",
-    Hints(is_percent=True): "%|Comm (bps)|配分比率|手数料率|Ratio|weight",
+    FigureHints(quantity_scale=100): "百株|100株単位",
+    FigureHints(quantity_scale=10_000): "万口",
+    FigureHints("JPY", quantity_scale=1000): "（単位：千株、円）",
+    FigureHints("JPY", money_scale=1000): "千円|JPY '000|Unit: thousand yen|¥000|(unit: JPY 1,000)",
+    FigureHints("JPY", money_scale=10**6): "百万円",
+    FigureHints("USD", money_scale=10**6): "USD mn|US$m|USD in millions",
+    FigureHints("EUR", money_scale=1000): "TEUR|Tsd. EUR",
+    FigureHints(scale=1000): "in thousands|(000s)|単位：千|Qty (k)|Qty x1000",
+    FigureHints(scale=0): "Qty (lots)|単元|単価（1万口当たり）",
+    FigureHints(includes_tax=True): "手数料（税込）|内税|Comm incl. tax|incl. VAT|tax included|うち消費税",
+    FigureHints(includes_tax=False): "税抜|外税|Comm (excl.)|excl. VAT|tax not included",
+    FigureHints(is_percent=True): "%|Comm (bps)|配分比率|手数料率|Ratio|weight",
 }
 
 
 @pytest.mark.parametrize("hints", TEXTS, ids=lambda hints: TEXTS[hints].partition("|")[0])
-def test_a_text_states_currency_unit_and_tax(hints: Hints):
+def test_a_text_states_currency_unit_and_tax(hints: FigureHints):
     texts = TEXTS[hints].split("|")
     assert {text: find_hints(text) for text in texts} == dict.fromkeys(texts, hints)
 
 
 def test_a_number_format_states_currency_and_unit():
     formats = {
-        "#,##0.00 [$€-407]": Hints("EUR"),
-        '"€"#,##0.00': Hints("EUR"),
-        '[$¥-411]#,##0;[Red]"¥"-#,##0': Hints("JPY"),
-        "[$$-409]#,##0": Hints("$"),
-        "[$USD] #,##0": Hints("USD"),
-        "[$-411]yyyy/mm/dd": Hints(),
-        "#,##0_);(#,##0)": Hints(),
-        "#,##0.00\\ _€": Hints(),
-        "0.0%": Hints(is_percent=True),
-        '#,##0"千株"': Hints(quantity_scale=1000),
-        '#,##0,"千円"': Hints("JPY"),
+        "#,##0.00 [$€-407]": FigureHints("EUR"),
+        '"€"#,##0.00': FigureHints("EUR"),
+        '[$¥-411]#,##0;[Red]"¥"-#,##0': FigureHints("JPY"),
+        "[$$-409]#,##0": FigureHints("$"),
+        "[$USD] #,##0": FigureHints("USD"),
+        "[$-411]yyyy/mm/dd": FigureHints(),
+        "#,##0_);(#,##0)": FigureHints(),
+        "#,##0.00\\ _€": FigureHints(),
+        "0.0%": FigureHints(is_percent=True),
+        '#,##0"千株"': FigureHints(quantity_scale=1000),
+        '#,##0,"千円"': FigureHints("JPY"),
     }
     assert {code: find_format_hints(code) for code in formats} == formats
 
@@ -88,7 +88,9 @@ def test_a_cancel_word_counts_as_a_word_of_its_own():
 
 
 def meanings_of(columns: dict[str, str]) -> dict[str, str]:
-    found = guessed([Column(name, name, tuple(values.split("|"))) for name, values in columns.items()])
+    found = guess_columns(
+        [SampleColumn(name, name, tuple(values.split("|"))) for name, values in columns.items()]
+    )
     return {guess.column.name: guess.to for guess in found}
 
 

@@ -5,9 +5,9 @@ from typing import Any
 from hypothesis import given, settings
 from layouts import documents
 from mapping_scene import codec, mapping
-from test_mappings_golden import BESIDE
+from test_mappings_golden import EXAMPLE_CONTEXT
 
-from adapters.mapping.mapping import write
+from adapters.mapping.mapping import write_native
 from canonical.message import MESSAGE, Kind
 
 COPIED = {
@@ -27,6 +27,8 @@ def test_every_copy_is_valid(said: dict[str, Any]) -> None:
     """The codec reads back what it writes, and raises for what its own rules or the schemas object to."""
     message = MESSAGE.validate_python(said)
     names = mapping(f"iso20022/{COPIED[message.kind]}").copies
-    written = [one for name in names for one in write(mapping(f"iso20022/{name}"), message, BESIDE)]
+    written = [
+        one for name in names for one in write_native(mapping(f"iso20022/{name}"), message, EXAMPLE_CONTEXT)
+    ]
     assert written
     assert codec(f"iso20022/{names[0]}").encode(written)

@@ -7,9 +7,9 @@ import pytest
 from iso_trade import COMMISSION, NAME, PLAIN, TAX, text_of, trade
 from mapping_scene import codec, given_for, mapping, said, sample
 
-from adapters.mapping.mapping import read
-from adapters.mapping.objections import passed_over
-from adapters.mapping.write import write
+from adapters.mapping.mapping import read_native
+from adapters.mapping.objections import list_ignored_problems
+from adapters.mapping.write import write_native
 
 BOOK = "<BookVal><Amt Ccy='JPY'>7</Amt></BookVal>"
 
@@ -193,7 +193,7 @@ def test_what_changes_nothing_is_taken_and_told():
     details = "<MtchSts><Cd>MACH</Cd></MtchSts>"
     assert trade(details=details).problems == ()
     [decoded] = codec(NAME).decode(text_of(details=details, amounts=COMMISSION + TAX + BOOK).encode())
-    told = {problem.field: problem.value for problem in passed_over(mapping(NAME), decoded)}
+    told = {problem.field: problem.value for problem in list_ignored_problems(mapping(NAME), decoded)}
     assert told == {"TradDtls/MtchSts/Cd": "MACH", "OthrAmts/BookVal/Amt": "7"}
 
 
@@ -214,7 +214,7 @@ def test_a_matching_model_is_carried_both_ways(model: str):
     [instruction, calculation] = trade(before=f"<BizPrcTp><Cd>{model}</Cd></BizPrcTp>").messages
     assert {each.terms.matching_model for each in (instruction, calculation)} == {MODELS[model]}
     beside = {"@now": datetime.now(UTC), "@client": {"role": "broker"}, "@copy": "1", "@echo": {}}
-    [copy] = write(mapping("iso20022/setr.027.block"), instruction, beside)
+    [copy] = write_native(mapping("iso20022/setr.027.block"), instruction, beside)
     assert copy.fields["TradDtls"]["BizPrcTp"] == {"Cd": model}
 
 
@@ -237,7 +237,7 @@ def test_a_rejected_block_is_not_asked_for_its_funds():
     """They stand in messages of their own, which are sound, and stay."""
     name, raw = sample("iso20022/setr.027/block-and-two-funds")
     head, *_ = codec(name).decode(raw.replace(b"2026-11-20", b"2026-11-31"))
-    found = read(mapping(name), (head,), given_for(name))
+    found = read_native(mapping(name), (head,), given_for(name))
     assert [problem.field for problem in found.problems] == ["TradDtls/TradDt/Dt/Dt"]
 
 
@@ -246,7 +246,7 @@ def test_a_message_for_no_fund_is_asked_for_one():
     name, raw = sample("iso20022/setr.027/block-and-two-funds")
     head, *_ = codec(name).decode(raw)
     del head.fields["NbCnt"]
-    found = read(mapping(name), (head,), given_for(name))
+    found = read_native(mapping(name), (head,), given_for(name))
     assert [problem.field for problem in found.problems] == ["OthrBizPties/Invstr"]
 
 

@@ -7,10 +7,10 @@ from functools import cache
 import pytest
 from lxml import etree
 from mapping_scene import mapping, written_bytes
-from test_mappings_golden import BESIDE
+from test_mappings_golden import EXAMPLE_CONTEXT
 from trades import BROKER, INVESTOR, Replica, message, submission
 
-from adapters.mapping.mapping import write
+from adapters.mapping.mapping import write_native
 from canonical.answer import Answer, Finality, answers
 from canonical.answer_text import TEXT_CHARACTERS_MAX
 from canonical.finality import with_finality
@@ -61,7 +61,7 @@ def told(text: str) -> set[tuple[str, str, str]]:
 
 
 def written(name: str, answer: Answer) -> bytes:
-    return b"".join(written_bytes(name, write(mapping(name), answer, BESIDE)))
+    return b"".join(written_bytes(name, write_native(mapping(name), answer, EXAMPLE_CONTEXT)))
 
 
 def test_all_funds_differ() -> None:

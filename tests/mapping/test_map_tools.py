@@ -16,24 +16,24 @@ from typer.testing import CliRunner
 
 from adapters.errors import YakujoError
 from node.commands.map import map as map_command
-from node.mappings.check import faults_in
-from node.mappings.chosen import NoMappingError, chosen, fitting
-from node.mappings.difference import difference, files_of
-from node.mappings.examples import examples_beside, examples_of, outcomes
-from node.mappings.start import started, written
-from node.mappings.trial import TriedFile, tried
+from node.mappings.check import check_mapping_file
+from node.mappings.examples import find_example_folders, locate_examples, run_example_cases
+from node.mappings.mapping_diff import diff_mappings, list_example_inputs
+from node.mappings.new_mapping import draft_new_mapping, save_new_mapping
+from node.mappings.selection import NoMappingError, find_fitting_mappings, select_mapping
+from node.mappings.trial import MappingTrial, try_mappings
 
 SAMPLES = TESTS.parent / "conf" / "samples"
 READ = TESTS / "golden" / "mapping" / "read"
 
 
-def trial(file: Path, mapping: str = "") -> TriedFile:
+def trial(file: Path, mapping: str = "") -> MappingTrial:
     """What the command finds."""
     raw = file.read_bytes()
     if not mapping:
-        return tried(raw, fitting(raw))
-    one = chosen(mapping, raw)
-    return tried(raw, {one.mapping.message: one})
+        return try_mappings(raw, find_fitting_mappings(raw))
+    one = select_mapping(mapping, raw)
+    return try_mappings(raw, {one.mapping.message: one})
 
 
 def test_a_file_is_shown_field_by_field_beside_the_canonical_layout():
@@ -88,8 +88,8 @@ def test_what_the_node_completes_is_no_problem(accounts: str):
     """Nor is the settlement date, where no node is named whose calendar would lack it."""
     terms = "54=1|55=7203|53=300|6=305|15=JPY|75=20261120|453=1|448=BRKAJPJT|447=B|452=1|"
     raw = fix_bytes(f"35=J|49=M|56=Y|34=2|52=20261120-01:00:00|70=A1|71=0|626=1|857=0|{terms}{accounts}")
-    one = chosen("fix44/J", raw)
-    assert tried(raw, {"J": one}).rejected == 0
+    one = select_mapping("fix44/J", raw)
+    assert try_mappings(raw, {"J": one}).rejected == 0
 
 
 @pytest.mark.parametrize(
@@ -142,7 +142,7 @@ def test_all_mistakes_are_told_at_once(tmp_path: Path):
     """Each with its line and what to write; one does not hide another."""
     file = tmp_path / "own.toml"
     file.write_text(WRONG, encoding="utf-8")
-    told = {(fault.line, fault.text) for fault in faults_in(str(file))}
+    told = {(fault.line, fault.text) for fault in check_mapping_file(str(file))}
     assert told >= {
         (3, "currancy: no such setting: write currency"),
         (11, "requird: no such setting: write required"),
@@ -153,13 +153,13 @@ def test_all_mistakes_are_told_at_once(tmp_path: Path):
         (None, "execution_notice needs investor: add a rule that fills it"),
     }
     assert any(line == 18 and "date_basic" in text for line, text in told)
-    assert len(told) == len(faults_in(str(file)))
+    assert len(told) == len(check_mapping_file(str(file)))
 
 
 @pytest.mark.parametrize("file", FILES, ids=lambda file: f"{file.parent.name}/{file.stem}")
 def test_no_shipped_mapping_has_a_mistake(file: Path):
     """Its layout has every native field that a rule names."""
-    assert faults_in(str(file)) == []
+    assert check_mapping_file(str(file)) == []
 
 
 LISTS = {
@@ -196,9 +196,9 @@ def test_a_sample_gives_a_mapping_that_reads_it(tmp_path: Path, case: str, encod
     file = tmp_path / "own" / "orders.toml"
     sample = tmp_path / "sample.csv"
     sample.write_bytes(text.encode(encoding))
-    found = started(sample.read_bytes(), "orders", None)
-    written(found, file)
-    assert faults_in(str(file)) == []
+    found = draft_new_mapping(sample.read_bytes(), "orders", None)
+    save_new_mapping(found, file)
+    assert check_mapping_file(str(file)) == []
     read = trial(sample, str(file))
     assert read.rejected == 0
     assert {kind.value for message in read.messages for kind in message.kinds} == kinds
@@ -211,7 +211,7 @@ def test_a_sample_tells_its_rare_delimiter_or_quotes(delimiter: str, quote: str)
     """Although its numbers have commas, too."""
     text = (SAMPLES / "allocations.csv").read_bytes().decode("cp932")
     rows = [[f"{quote}{cell}{quote}" for cell in row] for row in csv.reader(text.splitlines())]
-    found = started("\n".join(map(delimiter.join, rows)).encode(), "orders", None)
+    found = draft_new_mapping("\n".join(map(delimiter.join, rows)).encode(), "orders", None)
     assert "FILL IN" not in found.file
     assert tomllib.loads(found.file)["layout"].get("delimiter", ",") == delimiter
 
@@ -220,7 +220,7 @@ def test_numbers_dates_and_sums_are_read_as_their_writer_means_them(tmp_path: Pa
     """2.845,50 is no 2.8455, 05.11. is in November, and the funds make up the trade."""
     text, *_ = LISTS["broker, with decimal commas, days first, and no whole quantity"]
     (tmp_path / "sample.csv").write_text(text)
-    written(started(text.encode(), "orders", None), tmp_path / "orders.toml")
+    save_new_mapping(draft_new_mapping(text.encode(), "orders", None), tmp_path / "orders.toml")
     first, *_ = trial(tmp_path / "sample.csv", str(tmp_path / "orders.toml")).messages
     found = {field.canonical: field.value for field in first.fields}
     assert found["block/price"] == "2845.5 JPY"
@@ -233,7 +233,7 @@ def test_amounts_without_a_name_are_known_by_their_sums():
     """A file without a header still says which column is the net amount."""
     rows = ["K1,B,JP3633400001,20261105,20261110,100,2000,200000,200,20,200220,F1"]
     rows += ["K2,S,JP3633400001,20261105,20261110,300,2001,600300,600,60,599640,F1"]
-    found = started("\n".join(rows).encode(), "orders", None)
+    found = draft_new_mapping("\n".join(rows).encode(), "orders", None)
     for column, place in ((6, "quantity"), (9, "commission"), (10, "consumption_tax"), (11, "net")):
         assert f'at = "column {column}"\nto = "{place}"' in found.file
 
@@ -249,7 +249,7 @@ def test_a_cancelled_trade_is_never_taken_for_a_new_one(name: str, new: str, can
         f"T{n},B,JP3633400001,20261105,20261110,100,2000,EXAMJPJT,{said}"
         for n, said in enumerate((new, cancelled))
     ]
-    says = tomllib.loads(started("\n".join(rows).encode(), "trades", None).file)["says"]
+    says = tomllib.loads(draft_new_mapping("\n".join(rows).encode(), "trades", None).file)["says"]
     kinds = {said: rule["kind"] for rule in says for said in rule["when"][name]}
     assert (kinds[new], kinds[cancelled]) == ("execution_notice", "cancellation")
 
@@ -257,14 +257,16 @@ def test_a_cancelled_trade_is_never_taken_for_a_new_one(name: str, new: str, can
 def test_what_the_sample_lacks_is_left_open(tmp_path: Path):
     """The draft says so, and is accepted: it can be tried at once."""
     file = tmp_path / "own.toml"
-    written(started(b"Ref,Side,ISIN,Traded\nA,B,JP3633400001,20261105\n", "trades", None), file)
-    faults = faults_in(str(file))
+    save_new_mapping(
+        draft_new_mapping(b"Ref,Side,ISIN,Traded\nA,B,JP3633400001,20261105\n", "trades", None), file
+    )
+    faults = check_mapping_file(str(file))
     assert {fault.text for fault in faults if fault.is_open} >= {"name the field that has block/price"}
     assert [fault for fault in faults if not fault.is_open] == []
 
 
 def test_a_standard_s_message_builds_on_the_shipped_mapping():
-    found = started((SAMPLES / "report.fix").read_bytes(), "report", None)
+    found = draft_new_mapping((SAMPLES / "report.fix").read_bytes(), "report", None)
     assert found.file.startswith('extends = "fix44/AS"')
 
 
@@ -291,8 +293,8 @@ def test_a_document_of_its_own_gives_a_mapping_that_reads_it(tmp_path: Path):
     sample = tmp_path / "sample.json"
     sample.write_text(f'{{"day": "x", "data": {{"deals": [{trade} "funds": [{fund % 1}, {fund % 2}]}}]}}}}')
     file = tmp_path / "own.toml"
-    written(started(sample.read_bytes(), "deals", None), file)
-    assert faults_in(str(file)) == []
+    save_new_mapping(draft_new_mapping(sample.read_bytes(), "deals", None), file)
+    assert check_mapping_file(str(file)) == []
     read = trial(sample, str(file))
     assert (read.rejected, [message.reference for message in read.messages]) == (0, ["K1"])
 
@@ -304,7 +306,7 @@ def test_a_document_of_its_own_gives_a_mapping_that_reads_it(tmp_path: Path):
 def test_the_project_s_own_examples_run(name: str):
     """A client's examples have the same form, in both directions."""
     folder = TESTS / "golden" / "mapping" / name
-    found = outcomes(chosen(name.partition("/")[2]), folder)
+    found = run_example_cases(select_mapping(name.partition("/")[2]), folder)
     assert [(one.name, one.changes) for one in found] == [
         (case.name, ()) for case in sorted(folder.iterdir())
     ]
@@ -313,7 +315,7 @@ def test_the_project_s_own_examples_run(name: str):
 @pytest.mark.parametrize("name", ["fix44/AS", "fix44/AU", "xml/trades"])
 def test_a_shipped_mapping_is_tested_by_its_name(name: str):
     """With what it reads and what it writes. A FIX message stands there as text, or as it goes out."""
-    found = outcomes(chosen(name), *examples_of(name))
+    found = run_example_cases(select_mapping(name), *find_example_folders(name))
     ways = list((TESTS / "golden" / "mapping").glob(f"*/{name}"))
     assert [one for one in found if one.changes] == []
     assert len(found) == sum(len(list(way.iterdir())) for way in ways)
@@ -321,7 +323,7 @@ def test_a_shipped_mapping_is_tested_by_its_name(name: str):
 
 def test_a_mapping_without_examples_says_where_some_belong():
     with pytest.raises(NoMappingError, match="--examples"):
-        outcomes(chosen("fix42/J"), *examples_of("fix42/J"))
+        run_example_cases(select_mapping("fix42/J"), *find_example_folders("fix42/J"))
 
 
 def test_an_example_is_accepted_once_and_shows_what_changes(tmp_path: Path):
@@ -329,15 +331,19 @@ def test_an_example_is_accepted_once_and_shows_what_changes(tmp_path: Path):
     own, case = tmp_path / "own.toml", tmp_path / "examples" / "own" / "first"
     case.mkdir(parents=True)
     shutil.copy(SAMPLES / "allocations.csv", case / "message.csv")
-    written(started((case / "message.csv").read_bytes(), "own", None), own)
-    assert examples_beside(str(own)) == case.parent
-    assert [one.accepted for one in outcomes(chosen(str(own)), case.parent, accept=True)] == [True]
-    assert [one.changes for one in outcomes(chosen(str(own)), case.parent)] == [()]
+    save_new_mapping(draft_new_mapping((case / "message.csv").read_bytes(), "own", None), own)
+    assert locate_examples(str(own)) == case.parent
+    assert [
+        one.accepted for one in run_example_cases(select_mapping(str(own)), case.parent, accept=True)
+    ] == [True]
+    assert [one.changes for one in run_example_cases(select_mapping(str(own)), case.parent)] == [()]
     other = tmp_path / "other.toml"
     other.write_text(own.read_text().replace('at = "約定日"', 'at = "受渡日"'), encoding="utf-8")
-    [change] = [one for one in outcomes(chosen(str(other)), case.parent) if one.changes]
+    [change] = [one for one in run_example_cases(select_mapping(str(other)), case.parent) if one.changes]
     assert {(one.before, one.after) for one in change.changes} == {("2026-11-20", "2026-11-25")}
-    found = difference(chosen(str(own)), chosen(str(other)), files_of(case.parent))
+    found = diff_mappings(
+        select_mapping(str(own)), select_mapping(str(other)), list_example_inputs(case.parent)
+    )
     assert any(rule.place.startswith("field 約定日") for rule in found.rules)
     assert {one.place.rpartition("/")[2] for one in found.files[0].changes} == {"trade_date"}
 
@@ -366,7 +372,7 @@ def test_the_page_tells_of_first_mistakes_what_the_command_says(tmp_path: Path, 
         text = text.replace(right, wrong, 1)
     file = tmp_path / "own.toml"
     file.write_text(text, encoding="utf-8")
-    told = [fault.text for fault in faults_in(str(file))]
+    told = [fault.text for fault in check_mapping_file(str(file))]
     listed = re.findall(
         r"^\| .* \| `(.*?)`(?: …)? \|$", page.partition("it says")[2].partition("\n\n")[0], re.MULTILINE
     )
@@ -410,9 +416,9 @@ def test_a_mainframe_s_records_are_read_as_its_people_describe_them(tmp_path: Pa
 
     sample, own = tmp_path / "sample.dat", tmp_path / "own.toml"
     sample.write_bytes(record("F1", 290) + record("F2", 710))
-    found = started(sample.read_bytes(), "own", None, fields.encode())
-    written(found, own)
-    assert faults_in(str(own)) == []
+    found = draft_new_mapping(sample.read_bytes(), "own", None, fields.encode())
+    save_new_mapping(found, own)
+    assert check_mapping_file(str(own)) == []
     [message] = trial(sample, str(own)).messages
     assert [field for field in message.fields if field.problem] == []
     assert {"290", "710"} <= {field.value for field in message.fields}
@@ -431,7 +437,7 @@ def test_a_wrong_list_of_fields_names_the_field(right: str, wrong: str, told: st
     fields = (folder / "fields.csv").read_text(encoding="utf-8")
     assert right in fields
     try:
-        said = started(
+        said = draft_new_mapping(
             (folder / "orders.txt").read_bytes(), "x", None, fields.replace(right, wrong).encode()
         ).file
     except YakujoError as error:
@@ -451,7 +457,7 @@ def test_what_a_sample_does_not_tell_for_sure_is_marked(tmp_path: Path, name: st
     """A date before the trade date, as that of an order, is not taken for that of settlement."""
     head = f"取引番号,{name},約定日,売買,銘柄コード,株数,単価,ファンド,証券会社"
     raw = f"{head}\nT-1,{day},2026/11/20,買,7203,1000,2845.5,F1,EXSCJPJT\n".encode()
-    found = started(raw, "orders", None)
+    found = draft_new_mapping(raw, "orders", None)
     assert [(guess.at, guess.to) for guess in found.unsure] == ([(name, taken)] if taken else [])
     assert ("# CHECK, its values are dates" in found.file) is bool(taken)
     assert ('at = "FILL IN"\nto = "terms/settlement_date"' in found.file) is not bool(taken)

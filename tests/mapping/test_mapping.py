@@ -15,8 +15,8 @@ from mapping_scene import (
     sample,
 )
 
-from adapters.format import Decoded
-from adapters.mapping.mapping import located, read
+from adapters.format import NativeMessage
+from adapters.mapping.mapping import locate_problems, read_native
 from canonical.message import Kind
 from canonical.problems import Problem, Rule
 
@@ -119,7 +119,7 @@ def test_problems_found_later_are_told_at_the_clients_fields() -> None:
     name, raw = sample(FIX)
     found = [Problem(field="x", rule=Rule.UNKNOWN_ACCOUNT, text="check it", path="funds/1/account/code")]
     found.append(Problem(field="x", rule=Rule.UNKNOWN_PARTY, text="check it", path="investor"))
-    told = located(mapping(name), codec(name).decode(raw), GIVEN, found)
+    told = locate_problems(mapping(name), codec(name).decode(raw), GIVEN, found)
     assert [(p.field, p.value) for p in told] == [("78[2]/79", "F2"), ("453[2]/448", "ASMGJPJT")]
 
 
@@ -129,7 +129,7 @@ def test_thousand_funds_are_read() -> None:
     one = fields["78"][0]
     fields["78"] = [{**one, "79": f"F{number}", "80": "1"} for number in range(1000)]
     fields["53"] = "1000"
-    read_one = read(mapping("fix44/AS"), [Decoded("AS", fields)], GIVEN)
+    read_one = read_native(mapping("fix44/AS"), [NativeMessage("AS", fields)], GIVEN)
     assert read_one.problems == ()
     assert len(read_one.messages) == 2
 
@@ -154,8 +154,8 @@ def test_nothing_that_a_client_sends_raises(case: Path) -> None:
     rule, chance = mapping(name), random.Random(case.name)
     decoded = codec(name).decode(raw)
     for _ in range(25):
-        parts = [Decoded(one.message, mutated(one.fields, chance), (), one.line) for one in decoded]
-        found = read(rule, parts if rule.parts else parts[:1], GIVEN)
+        parts = [NativeMessage(one.message, mutated(one.fields, chance), (), one.line) for one in decoded]
+        found = read_native(rule, parts if rule.parts else parts[:1], GIVEN)
         assert not (found.messages and found.problems)
         assert found.messages or found.problems or rule.otherwise_silent
         assert len(found.messages) in (0, len(found.kinds))
@@ -165,7 +165,7 @@ def test_own_identity_is_never_blamed_on_the_sender() -> None:
     """A problem with who the client is, which it did not write, names the message."""
     name, raw = sample(FIX)
     found = [Problem(field="x", rule=Rule.UNKNOWN_PARTY, text="enrol", path="broker/lei")]
-    [told] = located(mapping(name), codec(name).decode(raw), GIVEN, found)
+    [told] = locate_problems(mapping(name), codec(name).decode(raw), GIVEN, found)
     assert told.field == "AS"
 
 

@@ -18,7 +18,7 @@ from mapping_scene import (
 )
 
 from adapters.mapping.file import load_mapping as load
-from adapters.mapping.mapping import write
+from adapters.mapping.mapping import write_native
 from canonical.amounts import FeeKind
 from canonical.answer import Answer, AnswerStatus, Finality, FundAnswer
 from canonical.finality import with_finality
@@ -110,7 +110,7 @@ def test_every_answer_is_valid_in_every_format(name: str, status: AnswerStatus, 
 
 def assert_valid(name: str, status: AnswerStatus, finality: Finality, reasons: Iterable[str]) -> None:
     for reason in reasons:
-        messages = write(mapping(name), with_finality(answer(status, reason), finality), BESIDE)
+        messages = write_native(mapping(name), with_finality(answer(status, reason), finality), BESIDE)
         pieces = written_bytes(name, messages) if messages else []
         for piece in pieces:
             assert [p for one in codec(name).decode(piece) for p in one.problems] == []
@@ -126,7 +126,7 @@ def test_long_references_of_the_other_side_keep_nothing_from_being_heard(name: s
     told = told.model_copy(update={"theirs": long, "funds": funds})
     alleged = told.model_copy(update={"to": (told.to[0].model_copy(update={"reference": long[0]}),)})
     for each in (told, alleged) if status is AnswerStatus.ALLEGED else (told,):
-        messages = write(mapping(name), each, BESIDE)
+        messages = write_native(mapping(name), each, BESIDE)
         for piece in written_bytes(name, messages) if messages else ():
             assert [p for one in codec(name).decode(piece) for p in one.problems] == []
 
@@ -143,7 +143,9 @@ def test_references_that_the_client_gave_keep_nothing_from_being_heard(
     given = dict.fromkeys(("TxId", "BlckId", "ClntOrdrLkId", "CmonId", "P1/IndvAllcnId"), "R" * characters)
     told = answer(status, "net")
     funds = tuple(fund.model_copy(update={"reference": "P1"}) for fund in told.funds)
-    messages = write(mapping(name), told.model_copy(update={"funds": funds}), {**BESIDE, "@echo": given})
+    messages = write_native(
+        mapping(name), told.model_copy(update={"funds": funds}), {**BESIDE, "@echo": given}
+    )
     for piece in written_bytes(name, messages) if messages else ():
         assert [p for one in codec(name).decode(piece) for p in one.problems] == []
 
@@ -168,7 +170,7 @@ def test_quickfix_accepts_every_answer(name: str, status: AnswerStatus, finality
     dictionary = quickfix_dictionary()
     for reason in ("", "commission", "net", "sum"):
         told = with_finality(answer(status, reason), finality)
-        for piece in written_bytes(name, write(mapping(name), told, BESIDE)):
+        for piece in written_bytes(name, write_native(mapping(name), told, BESIDE)):
             message = quickfix.Message(piece.decode(), dictionary, VALIDATED)
             dictionary.validate(message)
 
@@ -176,7 +178,7 @@ def test_quickfix_accepts_every_answer(name: str, status: AnswerStatus, finality
 def written(name: str, told: Answer) -> str:
     """What a client gets, as text: FIX fields divided by "|"."""
     encoding = "cp932" if name.startswith(("delimited/", "fixed_width/")) else "utf-8"
-    pieces = written_bytes(name, write(mapping(name), told, BESIDE))
+    pieces = written_bytes(name, write_native(mapping(name), told, BESIDE))
     return b"".join(pieces).decode(encoding).replace("\x01", "|")
 
 
@@ -194,10 +196,12 @@ def test_no_answer_looks_more_final_than_it_is(name: str, status: AnswerStatus) 
     for reason in ("", "net", "account", "sum"):
         final = answer(status, reason)
         final = final.model_copy(update={"funds": answer(AnswerStatus.FUNDS_MISMATCHED, reason).funds})
-        if not write(mapping(name), final, BESIDE):
+        if not write_native(mapping(name), final, BESIDE):
             continue  # it writes refusals alone
         answers = {finality: with_finality(final, finality) for finality in Finality}
-        told = {f: written(name, a) if write(mapping(name), a, BESIDE) else "" for f, a in answers.items()}
+        told = {
+            f: written(name, a) if write_native(mapping(name), a, BESIDE) else "" for f, a in answers.items()
+        }
         said = [each for each in told.values() if each]  # figures are told once they are final, or not at all
         assert len(set(said)) == len(said)
         for finality in (Finality.PROVISIONAL, Finality.WITHDRAWN):
@@ -253,7 +257,7 @@ def test_quickfix_accepts_every_copy(case: str) -> None:
     dictionary = quickfix_dictionary()
     for message in said(*sample(f"fix44/AS/{case}"))[0].messages:
         name = "fix44/AS" if message.kind is Kind.EXECUTION_NOTICE else "fix44/AK"
-        for piece in written_bytes(name, write(mapping(name), message, BESIDE)):
+        for piece in written_bytes(name, write_native(mapping(name), message, BESIDE)):
             dictionary.validate(quickfix.Message(piece.decode(), dictionary, VALIDATED))
 
 
@@ -264,9 +268,9 @@ _DICTIONARIES: list[Any] = []
 def quickfix_dictionary() -> Any:
     if not _DICTIONARIES:
         quickfix = pytest.importorskip("quickfix")
-        from adapters.formats.fix.dictionary import installed  # noqa: PLC0415  beside quickfix alone
+        from adapters.formats.fix.dictionary import get_installed_path  # noqa: PLC0415  beside quickfix alone
 
-        _DICTIONARIES.append(quickfix.DataDictionary(str(installed())))
+        _DICTIONARIES.append(quickfix.DataDictionary(str(get_installed_path())))
     return _DICTIONARIES[0]
 
 
@@ -274,7 +278,7 @@ def test_notice_is_read_back_as_it_was_written() -> None:
     """Nothing of a block is lost on its way to an investor on FIX."""
     [notice, _] = said(*sample("fix44/AS/two-funds"))[0].messages
     assert isinstance(notice, ExecutionNotice)
-    [piece] = written_bytes("fix44/AS", write(mapping("fix44/AS"), notice, BESIDE))
+    [piece] = written_bytes("fix44/AS", write_native(mapping("fix44/AS"), notice, BESIDE))
     [again] = said("fix44/AS", piece)
     assert again.messages == (notice,)
 
@@ -283,7 +287,7 @@ def test_notice_is_read_back_as_it_was_written() -> None:
 def test_confirmation_is_read_back_as_it_was_written(case: str) -> None:
     """Nor of a fund's figures."""
     [confirmation] = said(*sample(f"fix44/AK/{case}"))[0].messages
-    [piece] = written_bytes("fix44/AK", write(mapping("fix44/AK"), confirmation, BESIDE))
+    [piece] = written_bytes("fix44/AK", write_native(mapping("fix44/AK"), confirmation, BESIDE))
     [again] = said("fix44/AK", piece)
     assert again.messages == (confirmation,)
 
@@ -292,16 +296,16 @@ def test_gross_of_a_copy_is_exact() -> None:
     """Where the broker's format gave no gross amount per fund, the copy's is net less charges, to the yen."""
     confirmation = said(*sample("fix44/AS/two-funds"))[0].messages[1]
     assert isinstance(confirmation, Confirmation)
-    written = write(mapping("fix44/AK"), confirmation, BESIDE)
+    written = write_native(mapping("fix44/AK"), confirmation, BESIDE)
     assert [message.fields["381"] for message in written] == ["56910000", "28455000"]
     sold = confirmation.model_copy(
         update={"terms": confirmation.terms.model_copy(update={"side": Side.SELL})}
     )
-    assert write(mapping("fix44/AK"), sold, BESIDE)[0].fields["381"] == str(56972601 + 56910 + 5691)
+    assert write_native(mapping("fix44/AK"), sold, BESIDE)[0].fields["381"] == str(56972601 + 56910 + 5691)
 
 
 def test_parts_of_one_message_have_their_own_references() -> None:
     """An investor can affirm one fund of a confirmation that came in one message for all."""
     confirmation = said(*sample("fix44/AS/two-funds"))[0].messages[1]
-    written = write(mapping("fix44/AK"), confirmation, BESIDE)
+    written = write_native(mapping("fix44/AK"), confirmation, BESIDE)
     assert [message.fields["664"] for message in written] == ["R1/1", "R1/2"]

@@ -12,12 +12,12 @@ from mapping_scene import FILES, mapping
 from swift_mt_codes import is_of_swift_mt
 
 from adapters.formats.fix.dictionary import DictionaryLevel as FixLevel
-from adapters.formats.fix.dictionary import installed, load
-from adapters.formats.iso20022.facets import Text
-from adapters.formats.iso20022.tree import ElementGroup, known, tree
+from adapters.formats.fix.dictionary import get_installed_path, load
+from adapters.formats.iso20022.facets import SimpleType
+from adapters.formats.iso20022.tree import ElementGroup, load_tree, resolve_version
 from adapters.mapping.file import MappingFile
 from adapters.mapping.paths import ABSENT, PRESENT, parse_path
-from adapters.mapping.rules import PARENT, Level
+from adapters.mapping.rules import PARENT, RuleLevel
 
 Names = tuple[str, ...]
 Coded = tuple[Names, str]  # a native place without what chooses its entries, and a code that stands there
@@ -54,7 +54,7 @@ def in_conditions(above: Names, conditions: dict[str, tuple[str, ...]]) -> Itera
         yield from ((names, value) for value in values if value not in (ABSENT, PRESENT))
 
 
-def in_level(level: Level, above: Names = ()) -> Iterator[Coded]:
+def in_level(level: RuleLevel, above: Names = ()) -> Iterator[Coded]:
     """The codes of all rules of a message or a group."""
     for rule in level.field:
         yield from in_conditions(above, rule.when)
@@ -98,7 +98,7 @@ def fix_codes() -> dict[str, set[str]]:
             if member.group is not None:
                 look(member.group)
 
-    for dictionary in (load(installed(version)) for version in VERSIONS):
+    for dictionary in (load(get_installed_path(version)) for version in VERSIONS):
         for message in dictionary.messages():
             look(dictionary.message(message))
     return found
@@ -106,9 +106,9 @@ def fix_codes() -> dict[str, set[str]]:
 
 def is_of_iso20022(message: str, names: Names, code: str) -> bool:
     """Whether the element may hold the code; true too of what is no element of the message."""
-    version = known("head.001.001.02" if names[0] == "AppHdr" else message)
+    version = resolve_version("head.001.001.02" if names[0] == "AppHdr" else message)
     assert version is not None
-    node = tree(version).node
+    node = load_tree(version).node
     if names[0] != "AppHdr":
         assert isinstance(node, ElementGroup)
         node = next(iter(node.members.values())).node
@@ -116,7 +116,7 @@ def is_of_iso20022(message: str, names: Names, code: str) -> bool:
         if not isinstance(node, ElementGroup) or name not in node.members:
             return True
         node = node.members[name].node
-    return not isinstance(node, Text) or node.check(code) is None
+    return not isinstance(node, SimpleType) or node.check(code) is None
 
 
 def is_of_fix(names: Names, code: str) -> bool:

@@ -14,13 +14,13 @@ from mapping_scene import (
     mapping,
 )
 
-from adapters.formats.delimited.format import Delimited
+from adapters.formats.delimited.format import DelimitedFormat
 from adapters.formats.delimited.layout import DelimitedLayout
 from adapters.mapping.converters import CONVERTERS
+from adapters.mapping.diagnostics import MODELS
 from adapters.mapping.file import MappingError, load_mapping
-from adapters.mapping.mapping import SENDER, read
-from adapters.mapping.mistakes import MODELS
-from adapters.mapping.rules import FieldRule, GroupRule, Level, MappingFile
+from adapters.mapping.mapping import SENDER, read_native
+from adapters.mapping.rules import FieldRule, GroupRule, MappingFile, RuleLevel
 from canonical.encoding import canonical_bytes
 from canonical.message import Kind
 
@@ -41,7 +41,7 @@ def test_names_of_mappings_differ_in_more_than_case() -> None:
     assert len(names) == len(set(names)) >= 18
 
 
-def fields_of(level: Level) -> Iterator[FieldRule]:
+def fields_of(level: RuleLevel) -> Iterator[FieldRule]:
     yield from level.field
     for group in level.group:
         yield from fields_of(group)
@@ -174,8 +174,8 @@ def example(folder: Path) -> tuple[MappingFile, dict[str, str]]:
 def test_example_of_the_documentation_works(tmp_path: Path) -> None:
     """Who copies the example has a mapping that reads the row that the page shows, as it shows."""
     rule, blocks = example(tmp_path)
-    [row] = Delimited(DelimitedLayout.model_validate(rule.layout)).decode(blocks["csv"].encode())
-    [message] = read(rule, [row], {**GIVEN, SENDER: "YAKUJOTRIALBROKER023"}).messages
+    [row] = DelimitedFormat(DelimitedLayout.model_validate(rule.layout)).decode(blocks["csv"].encode())
+    [message] = read_native(rule, [row], {**GIVEN, SENDER: "YAKUJOTRIALBROKER023"}).messages
     assert json.loads(canonical_bytes(message)) == json.loads(blocks["json"])
 
 
@@ -184,10 +184,10 @@ def test_example_of_the_documentation_cancels_and_refuses(tmp_path: Path) -> Non
     rule, _ = example(tmp_path)
     header = ",".join(rule.layout["columns"])
     rows = ["N2,,,,,,,,M1,CXL,N1", "N3,B,7203,,0,1,2026/11/20,2026/11/19,M1,NEW,"]
-    decoded = Delimited(DelimitedLayout.model_validate(rule.layout)).decode(
+    decoded = DelimitedFormat(DelimitedLayout.model_validate(rule.layout)).decode(
         "\r\n".join([header, *rows]).encode()
     )
-    read_rows = [read(rule, [one], GIVEN) for one in decoded]
+    read_rows = [read_native(rule, [one], GIVEN) for one in decoded]
     assert [one.kinds for one in read_rows] == [(Kind.CANCELLATION,), (Kind.EXECUTION_NOTICE,)]
     assert {(p.line, p.field) for one in read_rows for p in one.problems} == {(3, "Settles"), (3, "Qty")}
 

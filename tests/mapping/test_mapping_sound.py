@@ -6,8 +6,8 @@ from typing import Any
 
 from mapping_scene import GIVEN, MAPPINGS, codec, mapping, native_bytes
 
-from adapters.format import Decoded
-from adapters.mapping.parts import gather
+from adapters.format import NativeMessage
+from adapters.mapping.multipart import read_parts
 from adapters.mapping.read import LINE
 from canonical.message import CLASSES
 
@@ -22,7 +22,8 @@ def test_the_short_cut_reads_what_care_reads() -> None:
         name = "/".join(file.parts[-4:-2])
         for decoded in codec(name).decode(native_bytes(file)):
             quick, careful = (
-                gather(mapping(name), [decoded], GIVEN, EVERYTHING, traced=traced) for traced in (False, True)
+                read_parts(mapping(name), [decoded], GIVEN, EVERYTHING, traced=traced)
+                for traced in (False, True)
             )
             assert (quick.document, len(quick.problems)) == (careful.document, len(careful.problems)), file
             short_cuts += not quick.problems
@@ -49,9 +50,9 @@ def test_the_short_cut_reads_what_care_reads_of_any_message() -> None:
         name = "/".join(file.parts[-4:-2])
         for decoded in codec(name).decode(native_bytes(file)):
             for _ in range(6):
-                other: Decoded = replace(decoded, fields=varied(decoded.fields, chance))
+                other: NativeMessage = replace(decoded, fields=varied(decoded.fields, chance))
                 quick, careful = (
-                    gather(mapping(name), [other], GIVEN, EVERYTHING, traced=traced)
+                    read_parts(mapping(name), [other], GIVEN, EVERYTHING, traced=traced)
                     for traced in (False, True)
                 )
                 assert (quick.document, len(quick.problems)) == (careful.document, len(careful.problems)), (

@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 from mapping_scene import GIVEN, SAMPLES, codec, mapping, said, sample
 
-from adapters.format import Decoded
-from adapters.mapping.paths import first, parse_path
-from adapters.mapping.reconstruct import unread
+from adapters.format import NativeMessage
+from adapters.mapping.paths import get_first, parse_path
+from adapters.mapping.reconstruct import reconstruct_native
 from canonical.identifiers import Instrument, Link, LinkKind
 from canonical.message import Kind, Message
 
@@ -50,8 +50,8 @@ def comes_alone(name: str) -> bool:
     return rule is None or bool(rule.last)
 
 
-def at(decoded: Decoded, place: str) -> Any:
-    return first(decoded.fields, parse_path(place))
+def at(decoded: NativeMessage, place: str) -> Any:
+    return get_first(decoded.fields, parse_path(place))
 
 
 @pytest.mark.parametrize("case", SOUND)
@@ -61,7 +61,7 @@ def test_head_is_made_again(case: str) -> None:
     decoded = codec(name).decode(raw)  # parts of one trade are read together: the first is its head
     heads = decoded if comes_alone(name) else decoded[:1]
     for number, messages in enumerate(messages_of(case)):
-        head = unread(mapping(name), messages, GIVEN)
+        head = reconstruct_native(mapping(name), messages, GIVEN)
         assert head is not None
         assert head.message == mapping(name).message
         for place in mapping(name).echo:
@@ -76,7 +76,7 @@ def test_no_mapping_that_cannot_have_read_it_is_taken(case: str) -> None:
     own = case.rpartition("/")[0]
     side = next(names for names in SIDES if own in names)
     for messages in messages_of(case):
-        fitting = {name for name in side if unread(mapping(name), messages, GIVEN) is not None}
+        fitting = {name for name in side if reconstruct_native(mapping(name), messages, GIVEN) is not None}
         assert own in fitting
         assert fitting == {own} or fitting in ALIKE
 
@@ -90,14 +90,14 @@ def test_names_of_the_ledger_do_not_matter() -> None:
     [messages] = messages_of("fix44/AS/two-funds")
     terms: Any = messages[0]
     both = terms.terms.model_copy(update={"instrument": Instrument(isin="JP3633400001", japan_code="7203")})
-    assert unread(mapping("fix44/AS"), changed(messages, terms=both), GIVEN) is not None
+    assert reconstruct_native(mapping("fix44/AS"), changed(messages, terms=both), GIVEN) is not None
 
 
 def test_replacement_is_told_from_a_new_message() -> None:
     """The head has the codes of what was said: a correction is a correction."""
     [new] = messages_of("fix44/J/preliminary")
     [correction] = messages_of("fix44/J/replacement")
-    heads = [unread(mapping("fix44/J"), messages, GIVEN) for messages in (new, correction)]
+    heads = [reconstruct_native(mapping("fix44/J"), messages, GIVEN) for messages in (new, correction)]
     assert [at(head, "71") for head in heads if head is not None] == ["0", "1"]
     assert [at(head, "72") for head in heads if head is not None] == [None, correction[0].replaces]
 
@@ -112,23 +112,23 @@ def test_replacement_is_told_from_a_new_message() -> None:
 def test_what_the_mapping_cannot_have_read_is_not_its_own(changes: dict[str, Any]) -> None:
     """A reference that has no field in the client's message was read from another one."""
     [messages] = messages_of("fix44/AS/two-funds")
-    assert unread(mapping("fix44/AS"), changed(messages, **changes), GIVEN) is None
+    assert reconstruct_native(mapping("fix44/AS"), changed(messages, **changes), GIVEN) is None
 
 
 def test_one_confirmation_for_two_funds_is_no_message_per_fund() -> None:
     [messages] = messages_of("fix44/AS/two-funds")
-    assert unread(mapping("fix44/AK"), messages[1:], GIVEN) is None
+    assert reconstruct_native(mapping("fix44/AK"), messages[1:], GIVEN) is None
 
 
 def test_thing_said_twice_is_no_native_message() -> None:
     [messages] = messages_of("fix44/J/preliminary")
-    assert unread(mapping("fix44/J"), [*messages, *messages], GIVEN) is None
+    assert reconstruct_native(mapping("fix44/J"), [*messages, *messages], GIVEN) is None
 
 
 def test_affirmation_is_known_by_its_bytes() -> None:
     """It has no reference but the digest of what said it."""
     [messages] = messages_of("fix44/AU/affirmed")
-    assert unread(mapping("fix44/AU"), messages, {**GIVEN, "@raw": "d" * 64}) is None
+    assert reconstruct_native(mapping("fix44/AU"), messages, {**GIVEN, "@raw": "d" * 64}) is None
 
 
 def test_every_reading_mapping_has_a_sample() -> None:

@@ -12,12 +12,12 @@ import pytest
 from mapping_scene import TESTS, codec, mapping, native_bytes, said, settings_of, written_bytes
 from pydantic import BaseModel
 
-from adapters.format import joined
-from adapters.mapping.mapping import write
+from adapters.format import merge_files
+from adapters.mapping.mapping import write_native
 from canonical.answer import Answer
 from canonical.message import MESSAGE
 from canonical.problems import Rule
-from node.mappings.examples import BESIDE, shown
+from node.mappings.examples import EXAMPLE_CONTEXT, to_example_json
 
 GOLDEN = TESTS / "golden" / "mapping"
 READ = sorted(GOLDEN.glob("read/*/*/*"))
@@ -37,7 +37,7 @@ def test_client_message_says(case: Path) -> None:
     """A client's message becomes exactly these canonical messages, or is refused for exactly this."""
     [file] = case.glob("message.*")
     expected = json.loads((case / "said.json").read_text(encoding="utf-8"))
-    assert [shown(read) for read in said(name_of(case), native_bytes(file))] == expected
+    assert [to_example_json(read) for read in said(name_of(case), native_bytes(file))] == expected
 
 
 @pytest.mark.parametrize("case", READ, ids=named)
@@ -57,7 +57,7 @@ def test_answers_to_a_file_can_go_out_together(case: Path) -> None:
     name, [raw, *others] = name_of(case), pieces_of(case)
     if settings_of(name).sends_alone or others:
         pytest.skip("each goes out by itself")
-    together, alone = codec(name).decode(joined(codec(name), [raw, raw])), codec(name).decode(raw)
+    together, alone = codec(name).decode(merge_files(codec(name), [raw, raw])), codec(name).decode(raw)
     fields = [without_lines(each.fields) for each in alone]
     assert [without_lines(each.fields) for each in together] == 2 * fields
     assert not any(each.problems for each in together)
@@ -77,7 +77,7 @@ def pieces_of(case: Path) -> list[bytes]:
     told = (case / "object.json").read_bytes()
     is_answer = "status" in json.loads(told)
     value: BaseModel = Answer.model_validate_json(told) if is_answer else MESSAGE.validate_json(told)
-    return written_bytes(name_of(case), write(mapping(name_of(case)), value, BESIDE))
+    return written_bytes(name_of(case), write_native(mapping(name_of(case)), value, EXAMPLE_CONTEXT))
 
 
 def written(case: Path) -> bytes:

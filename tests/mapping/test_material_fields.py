@@ -9,7 +9,7 @@ from iso_trade import COMMISSION, PLAIN, TAX, trade
 from mapping_scene import FIX_VERSIONS, MAPPINGS, TESTS, codec, fix_bytes, given_for, mapping, sample
 
 from adapters.mapping.file import MappingError, MappingFile, load_mapping
-from adapters.mapping.mapping import Read, read
+from adapters.mapping.mapping import MappingResult, read_native
 from canonical.problems import Rule
 
 TERMS = "54=1|48=JP3633400001|22=4|15=USD|75=20261120|64=20261125|6=50|"
@@ -30,21 +30,21 @@ def fix(
     *,
     dialect: str = "fix44",
     rules: MappingFile | None = None,
-) -> Read:
+) -> MappingResult:
     """What a FIX message says. block: further fields in front of the accounts."""
     name, text = f"{dialect}/{message}", HEADS[message] + block + (accounts if message in ("J", "AS") else "")
     decoded = codec(name).decode(fix_bytes(text, FIX_VERSIONS[dialect]))
-    return read(rules or mapping(name), decoded, given_for(name))
+    return read_native(rules or mapping(name), decoded, given_for(name))
 
 
-def mt515(*changes: tuple[str, str], rules: MappingFile | None = None) -> Read:
+def mt515(*changes: tuple[str, str], rules: MappingFile | None = None) -> MappingResult:
     """What the sample of an MT515 says. changes: a line of it, and the lines that take its place."""
     name, raw = sample("mt/MT515/confirmation")
     text = raw.decode()
     for old, new in changes:
         assert old in text
         text = text.replace(old, new.replace("{}", old), 1)
-    return read(rules or mapping(name), codec(name).decode(text.encode()), given_for(name))
+    return read_native(rules or mapping(name), codec(name).decode(text.encode()), given_for(name))
 
 
 def amounts(*lines: str) -> tuple[str, str]:
@@ -55,13 +55,13 @@ def attributes(*lines: str) -> tuple[str, str]:
     return ":16S:CONFDET", "\n".join((":16R:FIA", *lines, ":16S:FIA", "{}"))
 
 
-def assert_rejected(said: Read, field: str, cause: str) -> None:
+def assert_rejected(said: MappingResult, field: str, cause: str) -> None:
     assert said.messages == ()
     assert [(problem.field, problem.rule) for problem in said.problems] == [(field, Rule.UNSUPPORTED)]
     assert cause in said.problems[0].text
 
 
-def assert_taken(said: Read) -> None:
+def assert_taken(said: MappingResult) -> None:
     assert said.problems == ()
     assert said.messages
 
@@ -142,7 +142,7 @@ def test_amounts_matter_only_where_the_message_states_what_a_fund_pays():
 
 def test_a_cancellation_is_taken_whatever_it_repeats():
     raw = fix_bytes(f"35=J|70=J2|71=2|72=J1|{BROKER}{TERMS}53=500|167=FUT|231=25|")
-    assert_taken(read(mapping("fix44/J"), codec("fix44/J").decode(raw), given_for("fix44/J")))
+    assert_taken(read_native(mapping("fix44/J"), codec("fix44/J").decode(raw), given_for("fix44/J")))
 
 
 @pytest.mark.parametrize("message", ["J", "AS"])
@@ -167,7 +167,7 @@ def test_a_later_fragment_is_checked_too():
     head = HEADS["J"] + "892=2|893={}|78=1|"
     texts = (head.format("N") + "79=F1|80=200|154=10000|", head.format("Y") + "79=F2|80=300|154=15000|172=1|")
     parts = [codec("fix44/J").decode(fix_bytes(text))[0] for text in texts]
-    said = read(mapping("fix44/J"), parts, given_for("fix44/J"))
+    said = read_native(mapping("fix44/J"), parts, given_for("fix44/J"))
     assert_rejected(said, "part 2: 78[1]/172", "free of payment")
 
 
@@ -331,7 +331,7 @@ def test_the_valuation_method_of_a_future_is_rejected():
 @pytest.mark.parametrize("side", ["F", "G"])
 def test_the_side_of_a_loan_is_rejected_as_lending(side: str):
     raw = fix_bytes(HEADS["AK"].replace("|54=1|", f"|54={side}|"))
-    said = read(mapping("fix44/AK"), codec("fix44/AK").decode(raw), given_for("fix44/AK"))
+    said = read_native(mapping("fix44/AK"), codec("fix44/AK").decode(raw), given_for("fix44/AK"))
     assert_rejected(said, "54", "lending")
 
 
@@ -347,4 +347,4 @@ def test_fees_without_a_net_amount_are_figures_in_fix_42():
     name = "fix42/J"
     body = f"35=J|70=J1|71=0|{TERMS}53=500|78=1|79=F1|80=500|76=BRKAJPJT|12=25|13=3|136=1|137=2|139=9|"
     decoded = codec(name).decode(fix_bytes(body, FIX_VERSIONS["fix42"]))
-    assert "investor_calculation" in read(mapping(name), decoded, given_for(name)).kinds
+    assert "investor_calculation" in read_native(mapping(name), decoded, given_for(name)).kinds

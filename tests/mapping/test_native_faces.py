@@ -8,7 +8,7 @@ from mapping_scene import FILES, mapping
 
 from adapters.mapping.file import MappingFile
 from adapters.mapping.paths import parse_path
-from adapters.mapping.rules import Level
+from adapters.mapping.rules import RuleLevel
 from canonical.answer import AnswerStatus, Finality
 from canonical.message import CLASSES, Kind
 
@@ -44,7 +44,7 @@ def test_the_sequence_names_the_messages_of_each_format():
             assert set(cell.split(", ")) - {"–"} == saying(folder, kind), (kind, folder)
 
 
-def codes_of(level: MappingFile | Level) -> set[tuple[str, str]]:
+def codes_of(level: MappingFile | RuleLevel) -> set[tuple[str, str]]:
     """The native names and codes that the rules of a mapping know: what they ask for, and what they read."""
     says = level.says if isinstance(level, MappingFile) else ()
     asked = [

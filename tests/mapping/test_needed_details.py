@@ -3,12 +3,12 @@
 from typing import Any
 
 import pytest
-from faces import told
+from format_round_trips import told
 from mapping_scene import GIVEN, codec, given_for, mapping
 from test_settlement_details import agreed, market
 from trades import Replica
 
-from adapters.mapping.mapping import read
+from adapters.mapping.mapping import read_native
 from canonical.market import DETAILS
 
 SIDES = ("broker", "investor")
@@ -60,7 +60,7 @@ def through(name: str, details: dict[str, str]) -> tuple[dict[str, str], dict[st
     terms |= {"side": "buy", "trade_date": "2026-11-20", "settlement_date": "2026-11-25"}
     raws = told(name, {"terms": {**terms, "instrument": {"isin": "JP3633400001"}}, "funds": [fund]})
     decoded = [one for raw in raws for one in codec(name).decode(raw)]
-    reads = read(mapping(name), decoded, {**GIVEN, **given_for(name)})
+    reads = read_native(mapping(name), decoded, {**GIVEN, **given_for(name)})
     assert not reads.problems
     said = reads.messages[-1].model_dump(mode="json", exclude_none=True)
     known = said["funds"][0].get("settlement", {})

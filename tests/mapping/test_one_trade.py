@@ -1,4 +1,4 @@
-"""One trade says the same in every format, but for what a format has no room for (`faces.LOSSES`).
+"""One trade says the same in every format, but for what a format has no room for (`format_round_trips.LOSSES`).
 
 golden/faces/<trade>/trade.json             the trade, as the canonical layout has its terms and funds
                      canonical.json         a submission over the API
@@ -11,7 +11,7 @@ from decimal import ROUND_DOWN, Decimal
 from pathlib import Path
 
 import pytest
-from faces import LOSSES, WRITERS, Trade, faces_of, less, seen, submitted, told
+from format_round_trips import LOSSES, WRITERS, Trade, faces_of, less, seen, submitted, told
 from mapping_scene import TESTS, native_bytes
 
 from canonical.amounts import FeeKind, plain

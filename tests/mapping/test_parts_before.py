@@ -4,7 +4,7 @@ from decimal import Decimal
 
 import pytest
 
-from adapters.mapping.parts_before import parts_before
+from adapters.mapping.replaced_allocations import match_replaced_allocations
 from canonical.amounts import Price
 from canonical.identifiers import FundAccount
 from canonical.trade import Allocation
@@ -34,4 +34,4 @@ def parts(*said: str) -> list[Allocation]:
 )
 def test_each_takes_the_place_of_its_own(now: list[str], before: list[str], expected: list[int | None]):
     """That of its fund, at its price where the fund has several."""
-    assert parts_before(parts(*now), parts(*before)) == expected
+    assert match_replaced_allocations(parts(*now), parts(*before)) == expected

@@ -5,13 +5,13 @@ import random
 import pytest
 
 from adapters.mapping.short_references import (
-    alias_of,
-    digest_of,
-    fits,
-    in_full,
-    in_short,
+    expand_alias,
+    fits_swift,
     is_alias_of,
-    stands_for,
+    lookup_digest,
+    make_alias,
+    parse_alias,
+    shorten_reference,
 )
 
 UUID = "0d5bd6c5-4f0c-4f4a-9b5e-5d1c2f3a4b6c"
@@ -19,9 +19,9 @@ UUID = "0d5bd6c5-4f0c-4f4a-9b5e-5d1c2f3a4b6c"
 
 @pytest.mark.parametrize("reference", ["A", "B20261120-1", "K.1/2 (a),+'?:x", "1234567890123456"])
 def test_what_mt_can_write_stays(reference: str):
-    assert fits(reference)
-    assert in_short(reference) == reference
-    assert digest_of(reference) is None
+    assert fits_swift(reference)
+    assert shorten_reference(reference) == reference
+    assert lookup_digest(reference) is None
 
 
 @pytest.mark.parametrize(
@@ -29,10 +29,10 @@ def test_what_mt_can_write_stays(reference: str):
 )
 def test_what_mt_cannot_write_has_an_alias(reference: str):
     """It fits, whatever the reference is, and is found by the digest that stores keep."""
-    alias, digest = in_short(reference), digest_of(reference)
-    assert fits(alias)
+    alias, digest = shorten_reference(reference), lookup_digest(reference)
+    assert fits_swift(alias)
     assert is_alias_of(alias, reference)
-    found = stands_for(alias)
+    found = parse_alias(alias)
     assert found is not None
     assert digest is not None
     assert digest.startswith(found.digest)
@@ -40,18 +40,18 @@ def test_what_mt_cannot_write_has_an_alias(reference: str):
 
 def test_an_alias_never_changes():
     """Clients keep them for years: another release and another node give the same."""
-    assert alias_of(UUID) == "KWVVB276K7JPTYBW"
-    assert alias_of(UUID, 12) == "KWVVB276K7JPT/12"
+    assert make_alias(UUID) == "KWVVB276K7JPTYBW"
+    assert make_alias(UUID, 12) == "KWVVB276K7JPT/12"
 
 
 def test_the_alias_of_a_part_leads_to_its_message():
     chance = random.Random(7)
     for _ in range(200):
         reference, part = f"{chance.getrandbits(200):x}", chance.randint(1, 1000)
-        alias = alias_of(reference, part)
-        assert fits(alias)
+        alias = make_alias(reference, part)
+        assert fits_swift(alias)
         assert is_alias_of(alias, reference)
-        assert in_full(alias, reference) == f"{reference}/{part}"
+        assert expand_alias(alias, reference) == f"{reference}/{part}"
         assert not is_alias_of(alias, f"{reference}0")
 
 
@@ -59,4 +59,4 @@ def test_the_alias_of_a_part_leads_to_its_message():
     "text", ["", "3KAXKWDWLLFYLVV", "3kaxkwdwllfylvvo", "3KAXKWDWLLFYL/0", "1KAXKWDWLLFYLVVO"]
 )
 def test_other_texts_stand_for_nothing(text: str):
-    assert stands_for(text) is None
+    assert parse_alias(text) is None

@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from adapters.mapping.converters import CONVERTERS, ConversionError, Options
-from node.mappings.check import faults_in
-from node.mappings.chosen import chosen
-from node.mappings.start import started, written
-from node.mappings.trial import TriedMessage, tried
+from adapters.mapping.converters import CONVERTERS, ConversionError, ConverterOptions
+from node.mappings.check import check_mapping_file
+from node.mappings.new_mapping import draft_new_mapping, save_new_mapping
+from node.mappings.selection import select_mapping
+from node.mappings.trial import MappingTrialMessage, try_mappings
 
 TERMS = "JP3633400001,2026-11-20,2026-11-25"
 SAMPLE = f"""Trade Id,Counterparty BIC,B/S,ISIN,Trade Date,Settle Date,Fund,Qty,Price,Gross,Commission,Tax,Net
@@ -22,18 +22,18 @@ WITHOUT_SIDE = SAMPLE.replace("B/S,", "").replace("JPJT,S,", "JPJT,").replace("J
 
 def drafted(folder: Path, sample: str) -> str:
     """The mapping that a sample gives, without a mistake."""
-    written(started(sample.encode(), "trades", None), folder / "trades.toml")
-    assert faults_in(str(folder / "trades.toml")) == []
+    save_new_mapping(draft_new_mapping(sample.encode(), "trades", None), folder / "trades.toml")
+    assert check_mapping_file(str(folder / "trades.toml")) == []
     return str(folder / "trades.toml")
 
 
-def read(mapping: str, sample: str) -> tuple[TriedMessage, ...]:
+def read(mapping: str, sample: str) -> tuple[MappingTrialMessage, ...]:
     """What the node makes of a file."""
-    one = chosen(mapping, sample.encode())
-    return tried(sample.encode(), {one.mapping.message: one}).messages
+    one = select_mapping(mapping, sample.encode())
+    return try_mappings(sample.encode(), {one.mapping.message: one}).messages
 
 
-def told(message: TriedMessage, *places: str) -> list[str]:
+def told(message: MappingTrialMessage, *places: str) -> list[str]:
     """What a message says, at some canonical places."""
     values = {one.canonical: one.value for one in message.fields}
     return [values[place] for place in places]
@@ -123,7 +123,7 @@ def test_funds_within_a_trade_tell_its_side_and_quantity(tmp_path: Path):
 )
 def test_what_has_no_one_sign_has_no_side(quantities: list[str], why: str):
     with pytest.raises(ConversionError, match=why):
-        CONVERTERS["side_of_quantity"].decode([quantities], Options())
+        CONVERTERS["side_of_quantity"].decode([quantities], ConverterOptions())
 
 
 @pytest.mark.parametrize("converter", ["sum", "side_of_quantity"])
@@ -131,7 +131,7 @@ def test_what_has_no_one_sign_has_no_side(quantities: list[str], why: str):
 def test_an_object_among_the_quantities_is_a_problem_of_its_sender(converter: str, odd: dict[str, str]):
     """And no fault of the node."""
     with pytest.raises(ConversionError, match="one value is expected"):
-        CONVERTERS[converter].decode([["100", odd]], Options())
+        CONVERTERS[converter].decode([["100", odd]], ConverterOptions())
 
 
 def test_only_numbers_have_a_sign(tmp_path: Path):
@@ -139,4 +139,4 @@ def test_only_numbers_have_a_sign(tmp_path: Path):
     file = Path(drafted(tmp_path, SAMPLE))
     text = file.read_text(encoding="utf-8")
     file.write_text(text.replace('to = "reference"\n', 'to = "reference"\nunsigned = true\n', 1), "utf-8")
-    assert any("reads no number" in str(fault) for fault in faults_in(str(file)))
+    assert any("reads no number" in str(fault) for fault in check_mapping_file(str(file)))

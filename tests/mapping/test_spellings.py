@@ -10,9 +10,9 @@ import pytest
 from mapping_scene import codec, given_for, mapping, said, sample
 
 from adapters.mapping.file import MappingFile
-from adapters.mapping.mapping import read
+from adapters.mapping.mapping import read_native
 from canonical.problems import Problem
-from node.setup.shipped import shared_folder
+from node.setup.package_data import shared_folder
 
 MAPPING = "delimited/allocations"
 SAMPLE_FILES = ("allocations", "corrected", "one_yen_off")
@@ -260,7 +260,7 @@ def test_a_word_for_no_value_is_one_where_the_mapping_says_so():
     side["codes"] = {"+": "buy", "-": "sell"}
     rows = in_row(0, "売買区分", lambda _: "-")(list(csv.reader(io.StringIO(clean("allocations")))))
     decoded = codec(MAPPING).decode(saved(rows))
-    found = read(MappingFile.model_validate(changed), decoded, given_for(MAPPING))
+    found = read_native(MappingFile.model_validate(changed), decoded, given_for(MAPPING))
     assert found.document["terms"]["side"] == "sell"
 
 

@@ -5,15 +5,15 @@ import re
 from pathlib import Path
 
 import pytest
-from faces import confirmation_of
+from format_round_trips import confirmation_of
 from mapping_scene import TESTS, codec, mapping, said
 from swift_mt_checker import faults
-from test_mappings_golden import BESIDE, WRITE
+from test_mappings_golden import EXAMPLE_CONTEXT, WRITE
 
 from adapters.formats.swift_mt.settings import SwiftMtSettings
-from adapters.mapping.losses import losses
-from adapters.mapping.mapping import write
-from adapters.mapping.short_references import alias_of
+from adapters.mapping.losses import find_losses
+from adapters.mapping.mapping import write_native
+from adapters.mapping.short_references import make_alias
 from canonical.answer import Answer
 from canonical.base import Canonical
 from canonical.message import MESSAGE
@@ -52,9 +52,9 @@ def test_everything_is_told_in_sound_messages(name: str, chosen: str) -> None:
     """Judged by the standard alone, not by our tables. chosen: what a client's file may choose."""
     judged = 0
     choices = dict.fromkeys(SwiftMtSettings().choices, chosen)
-    beside = {**BESIDE, "@client": {**BESIDE["@client"], **choices}}
+    beside = {**EXAMPLE_CONTEXT, "@client": {**EXAMPLE_CONTEXT["@client"], **choices}}
     for _, value, file in (each for each in objects() if each[0] == name):
-        for message in write(mapping(f"mt/{name}"), value, beside):
+        for message in write_native(mapping(f"mt/{name}"), value, beside):
             assert faults(codec(f"mt/{name}").encode([message])) == [], file
             judged += 1
     assert judged
@@ -87,21 +87,21 @@ def test_a_long_reference_is_never_cut(chosen: str) -> None:
     document = confirmation_of({**trade, "funds": trade["funds"][:1]}).model_dump(mode="json")
     document |= {"reference": UUID, "links": [{"kind": "common", "value": UUID}]}
     confirmation = MESSAGE.validate_json(json.dumps(document))
-    beside = {**BESIDE, "@client": {**BESIDE["@client"], "whole_references": chosen}}
-    raw = codec("mt/MT515").encode(write(mapping("mt/MT515"), confirmation, beside)).decode()
+    beside = {**EXAMPLE_CONTEXT, "@client": {**EXAMPLE_CONTEXT["@client"], "whole_references": chosen}}
+    raw = codec("mt/MT515").encode(write_native(mapping("mt/MT515"), confirmation, beside)).decode()
     assert faults(raw.encode()) == []
-    assert f":20C::SEME//{alias_of(UUID)}\r\n" in raw
+    assert f":20C::SEME//{make_alias(UUID)}\r\n" in raw
     assert raw.count(UUID) == raw.count(f":20U::TRRF//{UUID}\r\n") == len(chosen)
-    lost = [loss[1:] for loss in losses(mapping("mt/MT515"), confirmation, beside, codec("mt/MT515"))]
-    assert (UUID, f"stands there as {alias_of(UUID)}") in lost
+    lost = [loss[1:] for loss in find_losses(mapping("mt/MT515"), confirmation, beside, codec("mt/MT515"))]
+    assert (UUID, f"stands there as {make_alias(UUID)}") in lost
     assert any(value == UUID and text.startswith("is left out") for value, text in lost)
 
 
 def test_own_codes_tell_what_differs_within_tolerance() -> None:
     """The standard has reasons for what does not match alone."""
     told = (TESTS / "golden/mapping/write/mt/MT509.fund/within-tolerance/object.json").read_bytes()
-    beside = {**BESIDE, "@client": {**BESIDE["@client"], "own_codes": "Y"}}
-    written = write(mapping("mt/MT509.fund"), Answer.model_validate_json(told), beside)
+    beside = {**EXAMPLE_CONTEXT, "@client": {**EXAMPLE_CONTEXT["@client"], "own_codes": "Y"}}
+    written = write_native(mapping("mt/MT509.fund"), Answer.model_validate_json(told), beside)
     raw = codec("mt/MT509.fund").encode(written).decode()
     assert ":20C::RELA//A2\r\n" in raw
     assert ":25D::MTCH/YAKUJO/MTOL\r\n:16R:REAS\r\n:24B::NMAT/YAKUJO/DMON\r\n" in raw
@@ -114,7 +114,7 @@ def test_an_answer_that_is_too_long_for_a_network_goes_on_in_others() -> None:
     advice = "not a BIC: write its 8 or 11 letters and digits, as the network has them, " * 2
     problems = [{"field": field, "value": "X", "rule": "malformed", "text": advice} for field in fields]
     refused = Answer.model_validate_json(json.dumps({**told, "status": "refused", "problems": problems}))
-    written = write(mapping("mt/MT509"), refused, BESIDE)
+    written = write_native(mapping("mt/MT509"), refused, EXAMPLE_CONTEXT)
     messages = codec("mt/MT509").encode(written).split(b"$")
     assert len(messages) > 2
     assert [faults(message) for message in messages] == [[]] * len(messages)
@@ -123,7 +123,7 @@ def test_an_answer_that_is_too_long_for_a_network_goes_on_in_others() -> None:
     names = [re.findall(rb":20C::SEME//(\S+)", message)[0] for message in messages]
     assert [re.findall(rb"goes on in MT509 (\S+)|$", message)[0] for message in messages] == [*names[1:], b""]
     assert [re.findall(rb":20C::PREV//(\S+)|$", message)[0] for message in messages] == [b"", *names[:-1]]
-    assert not list(losses(mapping("mt/MT509"), refused, BESIDE, codec("mt/MT509")))
+    assert not list(find_losses(mapping("mt/MT509"), refused, EXAMPLE_CONTEXT, codec("mt/MT509")))
 
 
 @pytest.mark.parametrize("kind", ["MT513", "MT514", "MT515"])
@@ -227,7 +227,7 @@ def test_one_answer_to_two_messages_is_refused() -> None:
 def test_copies_of_one_block_have_the_brokers_name_for_it() -> None:
     """The asset manager repeats it in its split. By a name of their own the funds would be trades apart."""
     [read] = said("mt/MT515", FACE.read_bytes())
-    [copy] = write(mapping("mt/MT515"), read.messages[0], BESIDE)
+    [copy] = write_native(mapping("mt/MT515"), read.messages[0], EXAMPLE_CONTEXT)
     text = codec("mt/MT515").encode([copy]).decode()
     assert re.findall(r":20C::MAST//(\S+)", text) == ["M-20261120"]
 

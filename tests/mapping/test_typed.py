@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from adapters.mapping.converters import CONVERTERS, ConversionError, Options
+from adapters.mapping.converters import CONVERTERS, ConversionError, ConverterOptions
 
-YEN = Options(currency="JPY")
+YEN = ConverterOptions(currency="JPY")
 
 
 @pytest.mark.parametrize(
@@ -163,7 +163,7 @@ def test_the_cause_is_told_where_it_is_plain(text: str, cause: str):
 
 def test_a_price_in_dollars_may_have_parts_of_32_behind_an_apostrophe():
     """Dealers in bonds write 110'165 for 110 and 16.5/32."""
-    dollars = Options(currency="USD")
+    dollars = ConverterOptions(currency="USD")
     with pytest.raises(ConversionError, match="an apostrophe, before thousands or parts of 32"):
         CONVERTERS["grouped_price"].decode("110'165", dollars)
     assert CONVERTERS["grouped_price"].decode("1'110.5", dollars)["value"] == Decimal("1110.5")

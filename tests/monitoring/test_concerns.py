@@ -4,62 +4,67 @@ from datetime import UTC, date, datetime, timedelta
 from typing import Any
 
 import pytest
-from acts import DAY, card, delegate, enact
-from founding import INVESTOR, keys_of, network
+from governance_acts import DAY, card, delegate, enact
+from network_setup import INVESTOR, keys_of, network
 
-from node.guard.state import Condition, GuardState
-from node.inspection.members import Expiry, TimeStanding, expiries
-from node.inspection.status import NodeStatus, Queue
-from node.monitoring.concerns import KINDS, concerns_of, kind_of
+from node.guard.state import ServerCondition, WatchdogState
+from node.inspection.members import Expiry, LedgerTimeStatus, list_expiries
+from node.inspection.status import DeliveryQueue, NodeStatus
+from node.monitoring.current_alarms import KINDS, alarm_kind, list_current_alarms
 from node.network.network_file import delegation_id
-from node.register.register import Register
+from node.register.state import NetworkState
 
 AT = datetime(2026, 11, 20, 6, 0, tzinfo=UTC)
 WELL = {"alarms": (), "guard": None, "expiring": (), "deliveries": (), "time": None}
 
 
-def guard(word: Condition) -> GuardState:
-    return GuardState(word=word, text="make room", since=AT.timestamp(), written=AT.timestamp())
+def guard(word: ServerCondition) -> WatchdogState:
+    return WatchdogState(word=word, text="make room", since=AT.timestamp(), written=AT.timestamp())
 
 
 @pytest.mark.parametrize(
     ("said", "about"),
     [
-        ({"guard": guard(Condition.WELL)}, None),
-        ({"guard": guard(Condition.DISK_LOW)}, "disk"),
-        ({"guard": guard(Condition.FENCED)}, "watchdog"),
+        ({"guard": guard(ServerCondition.WELL)}, None),
+        ({"guard": guard(ServerCondition.DISK_LOW)}, "disk"),
+        ({"guard": guard(ServerCondition.FENCED)}, "watchdog"),
         (
             {"expiring": (Expiry(institution="A", what="delegation", last_day=date(2026, 12, 1)),)},
             "expiring/A/delegation",
         ),
-        ({"deliveries": (Queue(client="broker", waiting=1, delivered=0, oldest=AT),)}, "undelivered/broker"),
+        (
+            {"deliveries": (DeliveryQueue(client="broker", waiting=1, delivered=0, oldest=AT),)},
+            "undelivered/broker",
+        ),
         (
             {
                 "deliveries": (
-                    Queue(client="broker", waiting=1, delivered=0, oldest=datetime.max.replace(tzinfo=UTC)),
+                    DeliveryQueue(
+                        client="broker", waiting=1, delivered=0, oldest=datetime.max.replace(tzinfo=UTC)
+                    ),
                 )
             },
             None,
         ),
-        ({"time": TimeStanding(at=AT, lag_seconds=90.0, held_back_by=("sp3",), needed=1)}, "ledger time"),
+        ({"time": LedgerTimeStatus(at=AT, lag_seconds=90.0, held_back_by=("sp3",), needed=1)}, "ledger time"),
     ],
 )
 def test_how_a_node_is_raises_alarms(said: dict[str, Any], about: str | None):
     """Each cause alone; nothing where all is well."""
-    found = concerns_of(NodeStatus.model_construct(**{**WELL, **said}))
+    found = list_current_alarms(NodeStatus.model_construct(**{**WELL, **said}))
     assert [alarm.about for alarm in found] == ([about] if about else [])
-    assert {kind_of(alarm.about) for alarm in found} <= set(KINDS)
+    assert {alarm_kind(alarm.about) for alarm in found} <= set(KINDS)
 
 
 def test_a_delegation_and_announced_keys_are_told_before_they_end():
     """To the SP that they are for: a delegation 30 days before, keys on the last day that has any."""
-    register, last_day = Register(network()), DAY + timedelta(days=30)
+    register, last_day = NetworkState(network()), DAY + timedelta(days=30)
     enact(register, delegate(INVESTOR, "sp3", 1, until=last_day))
-    assert list(expiries(register, "sp3", DAY - timedelta(days=1))) == []
+    assert list(list_expiries(register, "sp3", DAY - timedelta(days=1))) == []
     ending = [Expiry(institution=INVESTOR, what="delegation", last_day=last_day)]
-    assert list(expiries(register, "sp3", DAY)) == ending
-    assert list(expiries(register, "sp2", DAY)) == []
+    assert list(list_expiries(register, "sp3", DAY)) == ending
+    assert list(list_expiries(register, "sp2", DAY)) == []
     of_day = keys_of("sp3", (INVESTOR,)).institutions[INVESTOR].days.key(DAY)
     register.announce("sp3", delegation_id(INVESTOR, card("sp3", INVESTOR)), DAY, of_day.public_bytes)
     keys = Expiry(institution=INVESTOR, what="announced keys", last_day=DAY)
-    assert list(expiries(register, "sp3", DAY)) == [*ending, keys]
+    assert list(list_expiries(register, "sp3", DAY)) == [*ending, keys]

@@ -12,11 +12,11 @@ from typing_extensions import get_protocol_members
 from adapters.link import AlertLink, Link, SessionLink
 from node.daemon import link_alarms
 from node.daemon.link_alarms import watch_links
-from node.store.store import STORE_FILE, Store, each
+from node.store.store import STORE_FILE, Store, fetch_all
 
 
 def raised(connection: sqlite3.Connection) -> list[tuple[str, str]]:
-    return each(connection, "SELECT key, text FROM alarm WHERE cleared IS NULL")
+    return fetch_all(connection, "SELECT key, text FROM alarm WHERE cleared IS NULL")
 
 
 async def test_an_alarm_follows_the_fault(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):

@@ -24,14 +24,14 @@ from messages import report
 from running_node import free_ports
 from scene import Node, in_folder, running
 
-from node.inspection.status import NodeStatus, status_of
-from node.inspection.view import View
-from node.monitoring import sampling
-from node.monitoring.concerns import KINDS
-from node.monitoring.metrics import METRICS, exposition
-from node.monitoring.sampling import Sampler
-from node.monitoring.serving import metrics_server, serve_metrics
-from node.monitoring.telemetry import Collector, collector_of
+from node.inspection.status import NodeStatus, read_node_status
+from node.inspection.store_reader import StoreReader
+from node.monitoring import status_sampler
+from node.monitoring.current_alarms import KINDS
+from node.monitoring.metrics import METRICS, render_metrics
+from node.monitoring.metrics_endpoint import metrics_server, serve_metrics
+from node.monitoring.status_sampler import StatusSampler
+from node.monitoring.telemetry import TelemetryExporter, build_exporter
 from node.setup.node_folder import write_toml
 from node.setup.settings import MetricsSettings, SettingsError, TelemetrySettings
 
@@ -49,7 +49,7 @@ def promtool(*arguments: str, given: str = "") -> subprocess.CompletedProcess[st
 def status(node: Node) -> NodeStatus:
     connection = node.reading()
     try:
-        return status_of(View(node.settings, node.network, connection))
+        return read_node_status(StoreReader(node.settings, node.network, connection))
     finally:
         connection.close()
 
@@ -85,7 +85,7 @@ async def test_prometheus_gets_the_figures_of_status(tmp_path: Path):
         checked = await asyncio.to_thread(promtool, "check", "metrics", given=shown)
         assert (checked.returncode, checked.stdout + checked.stderr) == (0, "")
     if find_spec("opentelemetry") is not None:
-        assert await collected(found, tmp_path) == values(exposition(found))
+        assert await collected(found, tmp_path) == values(render_metrics(found))
 
 
 async def collected(found: NodeStatus, folder: Path) -> dict[str, float]:
@@ -103,7 +103,7 @@ async def collected(found: NodeStatus, folder: Path) -> dict[str, float]:
     listening.router.add_post("/{path:.*}", take)
     async with TestServer(listening) as server:
         wanted = TelemetrySettings(url=str(server.make_url("/")), token_file=folder / "token")
-        collector = Collector("sp1", wanted)
+        collector = TelemetryExporter("sp1", wanted)
         assert [await asyncio.to_thread(collector.take, found) for _ in range(2)] == [False, True]
         collector.close()
     assert {one[:2] for one in reports} == {("/v1/metrics", "Bearer secret")}
@@ -123,16 +123,16 @@ async def collected(found: NodeStatus, folder: Path) -> dict[str, float]:
 def test_telemetry_says_what_it_needs(monkeypatch: pytest.MonkeyPatch):
     """Without the extra, nothing of it is imported until node.toml asks for it."""
     settings = Node("sp1", Path("/unused"), MemoryLedger()).settings
-    assert collector_of(settings) is None
+    assert build_exporter(settings) is None
     monkeypatch.setitem(sys.modules, "opentelemetry.exporter.otlp.proto.http.metric_exporter", None)
     wanted = TelemetrySettings(url="http://127.0.0.1:4318")
     with pytest.raises(SettingsError, match=r"install yakujo\[opentelemetry\]"):
-        collector_of(settings.model_copy(update={"telemetry": wanted}))
+        build_exporter(settings.model_copy(update={"telemetry": wanted}))
 
 
 async def fetched(prometheus: aiohttp.ClientSession, settings: Any) -> str:
     """The metrics, as soon as they are served."""
-    serving = asyncio.create_task(serve_metrics(metrics_server(settings, Sampler(settings))))
+    serving = asyncio.create_task(serve_metrics(metrics_server(settings, StatusSampler(settings))))
     try:
         while True:
             try:
@@ -152,7 +152,7 @@ def test_metrics_that_others_could_read_need_a_certificate():
     settings = Node("sp1", Path("/unused"), MemoryLedger()).settings
     open_to_all = settings.model_copy(update={"metrics": MetricsSettings(host="0.0.0.0", port=9_000)})  # noqa: S104 - refused
     with pytest.raises(SettingsError, match=r"\[metrics\]: 0.0.0.0 can be reached from other machines"):
-        metrics_server(open_to_all, Sampler(open_to_all))
+        metrics_server(open_to_all, StatusSampler(open_to_all))
 
 
 def test_the_page_lists_all_metrics():
@@ -243,11 +243,11 @@ async def test_a_large_store_keeps_nobody_waiting(monkeypatch: pytest.MonkeyPatc
         return next(counts)
 
     view = SimpleNamespace(connection=SimpleNamespace(set_progress_handler=lambda *_: None))
-    monkeypatch.setattr(sampling, "reading", lambda _: nullcontext(view))
-    monkeypatch.setattr(sampling, "status_of", counted)
-    monkeypatch.setattr(sampling, "AGE_SECONDS_MIN", 0.0)
-    monkeypatch.setattr(sampling, "TIMES_ITS_COST", 0)
-    sampler = Sampler(Node("sp1", Path("/unused"), MemoryLedger()).settings, patience=0.01)
+    monkeypatch.setattr(status_sampler, "open_reader", lambda _: nullcontext(view))
+    monkeypatch.setattr(status_sampler, "read_node_status", counted)
+    monkeypatch.setattr(status_sampler, "AGE_SECONDS_MIN", 0.0)
+    monkeypatch.setattr(status_sampler, "TIMES_ITS_COST", 0)
+    sampler = StatusSampler(Node("sp1", Path("/unused"), MemoryLedger()).settings, patience=0.01)
     asyncio.get_running_loop().call_later(0.05, may_end.set)
     assert await sampler.now() == 0
     may_end.clear()

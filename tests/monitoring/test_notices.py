@@ -26,16 +26,16 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from running_node import free_ports, yakujo
 from scene import until
 
-from node.inspection.status import Alarm
-from node.monitoring import telling
-from node.monitoring.notices import NoticeBook, noted, notice_of, taken
-from node.monitoring.receivers import NotTakenError, receivers_of
-from node.monitoring.telling import Telling
+from node.inspection.status import StatusAlarm
+from node.monitoring import notifier
+from node.monitoring.notices import NoticeQueue, build_notice, mark_delivered, queue_notices
+from node.monitoring.notifier import AlarmNotifier
+from node.monitoring.receivers import NoticeDeliveryError, build_senders
 from node.setup.settings import AlarmSettings, MailSettings, WebhookSettings
 
 AT = datetime(2026, 11, 20, 6, 0, tzinfo=UTC)
-AWAY = Alarm(about="member silent/sp3", text="sp3 has not signed", raised=AT)
-DISK = Alarm(about="disk", text="make room", raised=AT)
+AWAY = StatusAlarm(about="member silent/sp3", text="sp3 has not signed", raised=AT)
+DISK = StatusAlarm(about="disk", text="make room", raised=AT)
 
 
 class Heard:
@@ -120,14 +120,14 @@ def mail(port: int, *recipients: str) -> MailSettings:
 
 def waiting_by_mail(folder: Path) -> int:
     """A node that ends before it has noted an answer sends the notice again."""
-    book = NoticeBook.model_validate_json((folder / "notices.json").read_bytes())
+    book = NoticeQueue.model_validate_json((folder / "notices.json").read_bytes())
     return len(book.waiting["mail"])
 
 
 async def test_each_alarm_is_told_once_and_its_end_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """Also where the receiver was away meanwhile, and the node was started again."""
     alarms, letters, port = [AWAY], [], free_ports(1)
-    monkeypatch.setattr(telling, "concerns_of", lambda _: tuple(alarms))
+    monkeypatch.setattr(notifier, "list_current_alarms", lambda _: tuple(alarms))
 
     async def status() -> SimpleNamespace:
         return SimpleNamespace(pid=os.getpid())
@@ -135,8 +135,8 @@ async def test_each_alarm_is_told_once_and_its_end_too(tmp_path: Path, monkeypat
     @asynccontextmanager
     async def node() -> AsyncIterator[None]:
         sampler: Any = SimpleNamespace(now=status)
-        receivers = receivers_of(settings, "Asia/Tokyo")
-        made = Telling("sp1", tmp_path / "notices.json", receivers, sampler, look=0.01, pause=0.01)
+        receivers = build_senders(settings, "Asia/Tokyo")
+        made = AlarmNotifier("sp1", tmp_path / "notices.json", receivers, sampler, look=0.01, pause=0.01)
         task = asyncio.create_task(made.run())
         try:
             yield
@@ -178,15 +178,15 @@ async def test_each_alarm_is_told_once_and_its_end_too(tmp_path: Path, monkeypat
 
 def test_who_is_named_later_hears_what_is_not_over():
     """And nobody hears an end of what he was not told."""
-    book = noted(NoticeBook(), [AWAY, DISK], ["mail"], "sp1", AT)
-    book = taken(book, "mail", book.waiting["mail"][0])
-    book = noted(book, [DISK], ["mail", "webhook"], "sp1", AT)
+    book = queue_notices(NoticeQueue(), [AWAY, DISK], ["mail"], "sp1", AT)
+    book = mark_delivered(book, "mail", book.waiting["mail"][0])
+    book = queue_notices(book, [DISK], ["mail", "webhook"], "sp1", AT)
     assert [(one.state, one.kind) for one in book.waiting["webhook"]] == [("raised", "disk")]
     assert [(one.state, one.kind) for one in book.waiting["mail"]] == [
         ("raised", "disk"),
         ("over", "member silent"),
     ]
-    assert noted(book, [DISK], ["mail", "webhook"], "sp1", AT) == book
+    assert queue_notices(book, [DISK], ["mail", "webhook"], "sp1", AT) == book
 
 
 async def test_a_test_notice_shows_what_was_answered(tmp_path: Path):
@@ -239,21 +239,21 @@ async def test_mail_over_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
         secured = mail(port, "desk@sp1.example").model_copy(
             update={"security": "tls", "user": "sp1", "password_file": password}
         )
-        send = receivers_of(AlarmSettings(mail=secured), "Asia/Tokyo")["mail"]
-        notice = notice_of("sp1", "test", "test", "nothing is wrong", AT)
-        with pytest.raises(NotTakenError, match=r"(?i)certificate"):
+        send = build_senders(AlarmSettings(mail=secured), "Asia/Tokyo")["mail"]
+        notice = build_notice("sp1", "test", "test", "nothing is wrong", AT)
+        with pytest.raises(NoticeDeliveryError, match=r"(?i)certificate"):
             await send(notice)
         monkeypatch.setenv("SSL_CERT_FILE", str(files[0]))
         assert await send(notice) == "the mail server has taken it for 1 recipient"
         password.write_text("other")
-        with pytest.raises(NotTakenError, match="the mail server answered: 535 wrong password"):
+        with pytest.raises(NoticeDeliveryError, match="the mail server answered: 535 wrong password"):
             await send(notice)
     assert len(letters) == 1
     with mail_server(letters) as port:
-        send = receivers_of(AlarmSettings(mail=secured.model_copy(update={"port": port})), "Asia/Tokyo")[
+        send = build_senders(AlarmSettings(mail=secured.model_copy(update={"port": port})), "Asia/Tokyo")[
             "mail"
         ]
-        with pytest.raises(NotTakenError, match=f"port {port} needs another security"):
+        with pytest.raises(NoticeDeliveryError, match=f"port {port} needs another security"):
             await send(notice)
 
 

@@ -13,16 +13,16 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding
-from founding import BROKER, INVESTOR, client
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, client
 from scene import PACE, Node, Scene, in_folder, running, until
 from structlog.testing import capture_logs
 from test_settlement_details import market
 
-from node.monitoring.certificates import certificate_faults, ending_certificates, open_keys
-from node.monitoring.client_habits import ClientHabits
-from node.register.ledger_time import machine_clock, microseconds_of
+from node.monitoring.certificates import certificate_faults, find_expiring_certificates, find_exposed_keys
+from node.monitoring.silent_clients import SilentClientDetector
+from node.register.ledger_time import machine_clock, to_microseconds
 from node.setup.settings import ApiSettings, MetricsSettings
 from node.store.store import STORE_FILE, Store
 
@@ -32,7 +32,7 @@ HOUR = timedelta(hours=1)
 
 def it_is(scene: Scene, now: datetime) -> None:
     """Set all clocks: they go on from there."""
-    off = microseconds_of(now) - machine_clock()
+    off = to_microseconds(now) - machine_clock()
     for node in scene.nodes.values():
         node.clock = lambda: machine_clock() + off
 
@@ -129,7 +129,7 @@ async def test_a_client_that_always_spoke_by_now_is_told(tmp_path: Path):
         next_monday = monday.replace(tzinfo=None) + timedelta(days=7)
 
         def silent(at: datetime) -> dict[str, str]:
-            return ClientHabits().silent(node.settings, node.network, at)
+            return SilentClientDetector().check(node.settings, node.network, at)
 
         assert silent(next_monday + timedelta(minutes=41)) == {}
         assert silent(next_monday - timedelta(days=2) + HOUR) == {}
@@ -158,7 +158,9 @@ async def test_a_client_is_watched_by_the_clock_of_its_market(tmp_path: Path):
 
         def silent(at: datetime) -> list[str]:
             return list(
-                ClientHabits().silent(node.settings, there, at.astimezone(zone).replace(tzinfo=None)).values()
+                SilentClientDetector()
+                .check(node.settings, there, at.astimezone(zone).replace(tzinfo=None))
+                .values()
             )
 
         monday = nine + timedelta(days=7)
@@ -174,7 +176,7 @@ def received(connection: sqlite3.Connection, name: str, at: datetime) -> None:
     connection.execute(
         "INSERT INTO raw (client, origin, received, digest, bytes, state)"
         " VALUES (?, ?, ?, '', X'', 'ordered')",
-        (name, at.isoformat(), microseconds_of(at)),
+        (name, at.isoformat(), to_microseconds(at)),
     )
 
 
@@ -189,10 +191,10 @@ def test_certificates_that_end_are_told(tmp_path: Path):
         "metrics": MetricsSettings(port=9464, certificate_file=later, key_file=later),
     }
     served = settings.model_copy(update=update)
-    assert ending_certificates(settings) == {}
-    assert ending_certificates(served).keys() == {"certificate/api"}
+    assert find_expiring_certificates(settings) == {}
+    assert find_expiring_certificates(served).keys() == {"certificate/api"}
     later.write_text("nothing")
-    assert "cannot be read" in ending_certificates(served)["certificate/metrics"]
+    assert "cannot be read" in find_expiring_certificates(served)["certificate/metrics"]
 
 
 def test_a_key_that_all_can_read_is_told(tmp_path: Path):
@@ -204,7 +206,7 @@ def test_a_key_that_all_can_read_is_told(tmp_path: Path):
     key.chmod(0o644)
     assert f"chmod 600 {key}" in certificate_faults(settings)["certificate/api key"]
     key.chmod(0o640)
-    assert open_keys(settings) == {}
+    assert find_exposed_keys(settings) == {}
 
 
 def certificate(lasts: timedelta) -> bytes:

@@ -5,35 +5,35 @@ import json
 import re
 
 import pytest
-from founding import BROKER, identity_of, keys_of, network
+from network_setup import BROKER, identity_of, keys_of, network
 
 from node.keys.identity import sign_statement, verify_statement
-from node.keys.node_keys import signing_text
+from node.keys.node_keys import format_signing_key
 from node.network.act import (
     ACT_BYTES_MAX,
-    Act,
     ActInvalidError,
     AdmitMember,
     Delegate,
+    DestroyDay,
+    GovernanceAct,
     RemoveMember,
     ReplaceIdentity,
     ReplaceMemberKey,
     Revoke,
-    Shred,
     act_digest,
     decode_act,
     encode_act,
 )
-from node.network.act_words import in_words
+from node.network.act_descriptions import describe_act
 from node.network.network_file import Member
-from node.setup.cards import card_of
+from node.setup.cards import build_card
 
-KEY = signing_text(keys_of("sp1").signing.public_key())
+KEY = format_signing_key(keys_of("sp1").signing.public_key())
 DAY = datetime.date(2026, 11, 20)
-ASKED = card_of("sp1", keys_of("sp1"), None).delegations[BROKER]
+ASKED = build_card("sp1", keys_of("sp1"), None).delegations[BROKER]
 NAME = "[0-9a-f]{32}"
 
-ACTS: list[tuple[Act, str]] = [
+ACTS: list[tuple[GovernanceAct, str]] = [
     (AdmitMember(member=Member(sp="sp4", signing_key=KEY)), f"admit sp4 with the key {NAME}"),
     (RemoveMember(sp="sp4"), "remove sp4"),
     (ReplaceMemberKey(sp="sp4", signing_key=KEY), f"sp4 signs with the key {NAME}"),
@@ -48,16 +48,16 @@ ACTS: list[tuple[Act, str]] = [
         ReplaceIdentity(institution=BROKER, number=3, identity_key=KEY),
         f"{BROKER} signs with the identity {NAME}",
     ),
-    (Shred(institution=BROKER, number=4, day=DAY), f"{BROKER} has its day 2026-11-20 destroyed"),
+    (DestroyDay(institution=BROKER, number=4, day=DAY), f"{BROKER} has its day 2026-11-20 destroyed"),
 ]
 
 
 @pytest.mark.parametrize(("act", "words"), ACTS)
-def test_an_act_reads_back_as_it_was_written(act: Act, words: str):
+def test_an_act_reads_back_as_it_was_written(act: GovernanceAct, words: str):
     """And an operator is told what it says."""
     assert decode_act(encode_act(act)) == act
     assert act_digest(decode_act(encode_act(act))) == act_digest(act)
-    assert re.fullmatch(words, in_words(act))
+    assert re.fullmatch(words, describe_act(act))
 
 
 def test_other_content_is_another_vote():
@@ -65,7 +65,7 @@ def test_other_content_is_another_vote():
     assert len(digests) == len(ACTS)
 
 
-def spelt(act: Act, **changes: object) -> bytes:
+def spelt(act: GovernanceAct, **changes: object) -> bytes:
     """An act's JSON with other things in it."""
     return json.dumps({**json.loads(encode_act(act)), **changes}).encode()
 
@@ -95,7 +95,7 @@ def test_what_is_no_act_is_refused(raw: bytes, told: str):
 
 
 def test_an_act_that_is_too_long_is_not_written():
-    cards = card_of("sp1", keys_of("sp1"), None).delegations[BROKER]
+    cards = build_card("sp1", keys_of("sp1"), None).delegations[BROKER]
     long = cards.model_copy(update={"encryption_key": "A" * ACT_BYTES_MAX})
     with pytest.raises(ActInvalidError, match="at most"):
         encode_act(Delegate(institution=BROKER, number=1, delegation=long))
@@ -105,10 +105,10 @@ def test_a_statement_is_signed_for_one_network_and_one_content():
     """Nobody can take it to another network, or say something else with it."""
     identity, here, there = identity_of(BROKER), network().id.hex(), "ab" * 32
     said = Revoke(institution=BROKER, number=1, sp="sp1")
-    signature = sign_statement(identity.signing, said.signed(here))
+    signature = sign_statement(identity.signing, said.bytes_to_sign(here))
     signed = said.model_copy(update={"signature": signature})
-    assert verify_statement(identity.public_text, signed.signed(here), signature)
-    assert not verify_statement(identity.public_text, signed.signed(there), signature)
+    assert verify_statement(identity.public_text, signed.bytes_to_sign(here), signature)
+    assert not verify_statement(identity.public_text, signed.bytes_to_sign(there), signature)
     for changes in ({"number": 2}, {"sp": "sp2"}):
         other = signed.model_copy(update=changes)
-        assert not verify_statement(identity.public_text, other.signed(here), signature)
+        assert not verify_statement(identity.public_text, other.bytes_to_sign(here), signature)

@@ -8,12 +8,18 @@ from typing import Any
 
 import pytest
 import tomli_w
-from founding import BROKER, INVESTOR, PLAN, RIVAL, SERVED, identity_of, keys_of, lei, network
+from network_setup import BROKER, INVESTOR, PLAN, RIVAL, SERVED, identity_of, keys_of, lei, network
 
-from node.network.loading import NetworkError, load_network, read_network
+from node.network.loader import NetworkError, load_network, read_network
 from node.network.network_file import Network
-from node.setup.cards import SetupError, card_of, sign_card
-from node.setup.founding import assemble, own_signature, unsigned, with_file, write_signature
+from node.setup.cards import SetupError, build_card, sign_card
+from node.setup.genesis import (
+    assemble_network,
+    list_unsigned_founders,
+    sign_as_founder,
+    with_signature_file,
+    write_signature,
+)
 
 Tree = dict[str, Any]
 
@@ -144,9 +150,9 @@ def test_a_plan_that_does_not_fit_the_cards_is_told():
     """Founders hear what is wrong before there is a network file."""
     plan = tomllib.loads(f'name = "x"\nreplicas = 3\n[[institutions]]\nlei = "{BROKER}"\nrole = "broker"')
     with pytest.raises(SetupError, match=f"no member's card has a delegation of {BROKER}"):
-        assemble(plan, [])
+        assemble_network(plan, [])
     with pytest.raises(SetupError, match="members: "):
-        assemble({"name": "x", "replicas": 3}, [])
+        assemble_network({"name": "x", "replicas": 3}, [])
 
 
 def founders_network() -> Network:
@@ -157,7 +163,7 @@ def founders_network() -> Network:
 def test_founders_sign_in_any_order(tmp_path: Path):
     """Each signs by himself, hands on a small file, and all end with the same network file."""
     for sp in SERVED:
-        signature = own_signature(founders_network(), sp, keys_of(sp).signing)
+        signature = sign_as_founder(founders_network(), sp, keys_of(sp).signing)
         path = tmp_path / f"{sp}.signature.toml"
         write_signature(path, signature)
         path.write_text(path.read_text(), encoding="utf-8-sig")  # as an editor on Windows saves it
@@ -165,8 +171,8 @@ def test_founders_sign_in_any_order(tmp_path: Path):
     for order in (["sp1", "sp2", "sp3"], ["sp3", "sp1", "sp2", "sp3"]):
         signed = founders_network()
         for sp in order:
-            assert sp in unsigned(signed) or order[-1] == sp
-            signed = with_file(signed, tmp_path / f"{sp}.signature.toml")
+            assert sp in list_unsigned_founders(signed) or order[-1] == sp
+            signed = with_signature_file(signed, tmp_path / f"{sp}.signature.toml")
         ends.append(signed)
     assert ends == [network(), network()]
 
@@ -175,21 +181,21 @@ def test_a_signature_that_does_not_belong_is_told(tmp_path: Path):
     """A founder whose plan or cards differ hears of it before anything runs."""
     path = tmp_path / "sp1.signature.toml"
     other = read_network(written(tmp_path, {**founders_tree(), "name": "other"}))
-    write_signature(path, own_signature(other, "sp1", keys_of("sp1").signing))
+    write_signature(path, sign_as_founder(other, "sp1", keys_of("sp1").signing))
     with pytest.raises(SetupError, match=r"sp1 has signed .*: compare plan and cards with sp1"):
-        with_file(founders_network(), path)
+        with_signature_file(founders_network(), path)
     path.write_text(path.read_text().replace(other.id.hex(), network().id.hex()))
     with pytest.raises(SetupError, match="the signature of sp1 is not for this network"):
-        with_file(founders_network(), path)
+        with_signature_file(founders_network(), path)
     path.write_text("sp = 1")
     with pytest.raises(SetupError, match="is not a founder's signature"):
-        with_file(founders_network(), path)
+        with_signature_file(founders_network(), path)
     with pytest.raises(SetupError, match=r"none.toml cannot be read"):
-        with_file(founders_network(), tmp_path / "none.toml")
+        with_signature_file(founders_network(), tmp_path / "none.toml")
     with pytest.raises(SetupError, match="sp9 is not a founder"):
-        own_signature(network(), "sp9", keys_of("sp1").signing)
+        sign_as_founder(network(), "sp9", keys_of("sp1").signing)
     with pytest.raises(SetupError, match="the key of sp2 in the network file is not"):
-        own_signature(network(), "sp2", keys_of("sp1").signing)
+        sign_as_founder(network(), "sp2", keys_of("sp1").signing)
 
 
 def founders_tree() -> Tree:
@@ -198,15 +204,15 @@ def founders_tree() -> Tree:
 
 def test_cards_need_their_institutions_signatures():
     """Nobody is made a client's SP by a plan."""
-    cards = {sp: card_of(sp, keys_of(sp), None) for sp in SERVED}
+    cards = {sp: build_card(sp, keys_of(sp), None) for sp in SERVED}
     with pytest.raises(SetupError, match=f"{BROKER} has not signed every card that names it"):
-        assemble(PLAN, cards.values())
+        assemble_network(PLAN, cards.values())
     cards["sp1"] = sign_card(cards["sp1"], "elsewhere", identity_of(BROKER))
     for leis in (INVESTOR, RIVAL):
         cards["sp2"] = sign_card(cards["sp2"], "scene", identity_of(leis))
     with pytest.raises(SetupError, match="that to sp1 is not signed by Broker"):
-        assemble(PLAN, cards.values())
+        assemble_network(PLAN, cards.values())
     with pytest.raises(SetupError, match=f"the card of sp3 does not ask {BROKER} for a delegation"):
         sign_card(cards["sp3"], "scene", identity_of(BROKER))
     cards["sp1"] = sign_card(cards["sp1"], "scene", identity_of(BROKER))
-    assert assemble(PLAN, cards.values()).name == "scene"
+    assert assemble_network(PLAN, cards.values()).name == "scene"

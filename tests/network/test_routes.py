@@ -6,21 +6,21 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from acts import DAY, admit, enact, key
 from cryptography import x509
-from founding import keys_of, network
+from governance_acts import DAY, admit, enact, key
+from network_setup import keys_of, network
 
-from node.daemon.differences import setting_differences, with_taken_over
-from node.daemon.routes import LOOK_SECONDS, Routes, are_encrypted
-from node.monitoring.certificates import ending_certificates
+from node.daemon.route_tls import LOOK_SECONDS, RouteTlsManager, uses_route_tls
+from node.daemon.settings_diff import diff_node_settings, merge_reloadable
+from node.monitoring.certificates import find_expiring_certificates
 from node.nats import route_certificates
-from node.nats.config import ServerSettings, server_config
-from node.nats.route_certificates import RouteFiles, route_file_fault
-from node.network.act import RemoveMember, Withdraw, act_digest
-from node.network.network_file import Network, changed
-from node.register.register import Register
+from node.nats.config import NatsServerSettings, render_server_config
+from node.nats.route_certificates import RouteCertificates, route_file_fault
+from node.network.act import RemoveMember, WithdrawVote, act_digest
+from node.network.network_file import Network, copy_network
+from node.register.state import NetworkState
 from node.setup.settings import EmbeddedLedger, NodeSettings, load_without_clients
-from node.store.store import Store, each
+from node.store.store import Store, fetch_all
 
 NODE = """\
 sp = "sp1"
@@ -41,10 +41,10 @@ class Server:
 
     def __init__(self, folder: Path) -> None:
         routes = ("sp2.example:16222", "[::1]:16222")
-        self.settings = ServerSettings("sp1", folder / "data/nats", 1, 2, 3, "test", "x" * 64, routes)
+        self.settings = NatsServerSettings("sp1", folder / "data/nats", 1, 2, 3, "test", "x" * 64, routes)
         self.read = 0
 
-    def read_again(self) -> bool:
+    def reload(self) -> bool:
         """See EmbeddedServer."""
         self.read += 1
         return True
@@ -71,23 +71,23 @@ async def until(condition: Callable[[], bool]) -> None:
 def test_old_networks_stay_as_they_are(tmp_path: Path):
     """The network file decides, unless node.toml does; the id of a file that says nothing is as it was."""
     new = network()
-    old = changed(new, route_tls=False)
+    old = copy_network(new, route_tls=False)
     assert (new.route_tls, "route_tls" in old.model_dump()) == (True, False)
     assert Network.model_validate(old.model_dump()).id == old.id != new.id
     settings = settings_in(tmp_path)
-    assert [are_encrypted(settings, one) for one in (old, new)] == [False, True]
-    assert are_encrypted(settings_in(tmp_path, "route_tls = true\n"), old)
-    assert not are_encrypted(settings_in(tmp_path, "route_tls = false\n"), new)
+    assert [uses_route_tls(settings, one) for one in (old, new)] == [False, True]
+    assert uses_route_tls(settings_in(tmp_path, "route_tls = true\n"), old)
+    assert not uses_route_tls(settings_in(tmp_path, "route_tls = false\n"), new)
     assert isinstance(settings.ledger, EmbeddedLedger)
     alone = settings.ledger.model_copy(update={"routes": ()})
-    assert not are_encrypted(settings.model_copy(update={"ledger": alone}), new), "nobody to talk to"
+    assert not uses_route_tls(settings.model_copy(update={"ledger": alone}), new), "nobody to talk to"
 
 
 async def test_whom_a_server_lets_in_follows_the_ledger(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """Members, and whom one of them has voted for; a new node takes whoever has the secret at first."""
-    monkeypatch.setattr("node.daemon.routes.LOOK_SECONDS", LOOK_SECONDS / 500)
-    register, server = Register(network()), Server(tmp_path)
-    routes = Routes(settings_in(tmp_path), network(), server, [keys_of("sp1").signing])
+    monkeypatch.setattr("node.daemon.route_tls.LOOK_SECONDS", LOOK_SECONDS / 500)
+    register, server = NetworkState(network()), Server(tmp_path)
+    routes = RouteTlsManager(settings_in(tmp_path), network(), server, [keys_of("sp1").signing])
     members = {one.public_bytes_raw() for one in register.signing_keys.values()}
     routes.prepare(register, is_new=True)
     assert (let_in(server) > members, len(let_in(server))) == (True, len(members) + 1)
@@ -100,7 +100,7 @@ async def test_whom_a_server_lets_in_follows_the_ledger(tmp_path: Path, monkeypa
         task = asyncio.create_task(routes.run(register, store, caught_up))
         register.apply("sp2", admit("sp4", 1), 0, DAY)
         await until(lambda: len(let_in(server)) == len(members) + 1)
-        register.apply("sp2", Withdraw(proposal=act_digest(admit("sp4", 1))), 1, DAY)
+        register.apply("sp2", WithdrawVote(proposal=act_digest(admit("sp4", 1))), 1, DAY)
         await until(lambda: let_in(server) == members)
         enact(register, RemoveMember(sp="sp3"))
         await until(lambda: let_in(server) < members)
@@ -111,24 +111,24 @@ async def test_whom_a_server_lets_in_follows_the_ledger(tmp_path: Path, monkeypa
 
 async def test_a_running_node_takes_the_switch_over(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """As node.toml says since `yakujo reload`, and back."""
-    monkeypatch.setattr("node.daemon.routes.LOOK_SECONDS", LOOK_SECONDS / 500)
-    server, old = Server(tmp_path), changed(network(), route_tls=False)
+    monkeypatch.setattr("node.daemon.route_tls.LOOK_SECONDS", LOOK_SECONDS / 500)
+    server, old = Server(tmp_path), copy_network(network(), route_tls=False)
     clear, encrypted = settings_in(tmp_path), settings_in(tmp_path, "route_tls = true\n")
-    routes = Routes(clear, old, server, [keys_of("sp1").signing])
-    routes.prepare(Register(old), is_new=False)
-    assert "tls" not in server_config(server.settings, "password")
-    assert [one.needs_restart for one in setting_differences(clear, encrypted)] == [False]
-    assert list(setting_differences(with_taken_over(clear, encrypted), encrypted)) == []
+    routes = RouteTlsManager(clear, old, server, [keys_of("sp1").signing])
+    routes.prepare(NetworkState(old), is_new=False)
+    assert "tls" not in render_server_config(server.settings, "password")
+    assert [one.needs_restart for one in diff_node_settings(clear, encrypted)] == [False]
+    assert list(diff_node_settings(merge_reloadable(clear, encrypted), encrypted)) == []
     caught_up = asyncio.Event()
     caught_up.set()
     async with Store(tmp_path / "yakujo.db") as store:
-        task = asyncio.create_task(routes.run(Register(old), store, caught_up))
-        routes.take_over(encrypted)
+        task = asyncio.create_task(routes.run(NetworkState(old), store, caught_up))
+        routes.apply_settings(encrypted)
         await until(lambda: server.read == 1)
-        assert "verify: true" in server_config(server.settings, "password")
-        routes.take_over(clear)
+        assert "verify: true" in render_server_config(server.settings, "password")
+        routes.apply_settings(clear)
         await until(lambda: server.read == 2)
-        assert "tls" not in server_config(server.settings, "password")
+        assert "tls" not in render_server_config(server.settings, "password")
         task.cancel()
 
 
@@ -137,8 +137,8 @@ def test_a_certificate_that_cannot_be_used_is_told_and_made_anew(
 ):
     """Before it ends, in `yakujo status`; where key and certificate do not fit or others may read them."""
     server, settings = Server(tmp_path).settings, settings_in(tmp_path)
-    files = RouteFiles(server, [keys_of("sp1").signing])
-    assert (files.renewal_is_due(), route_file_fault(server), ending_certificates(settings)) == (
+    files = RouteCertificates(server, [keys_of("sp1").signing])
+    assert (files.renewal_is_due(), route_file_fault(server), find_expiring_certificates(settings)) == (
         True,
         None,
         {},
@@ -146,7 +146,7 @@ def test_a_certificate_that_cannot_be_used_is_told_and_made_anew(
     files.write([], joining=False)
     good = server.route_file.read_bytes()
     assert server.route_file.stat().st_mode & 0o777 == 0o600
-    assert (files.renewal_is_due(), route_file_fault(server), ending_certificates(settings)) == (
+    assert (files.renewal_is_due(), route_file_fault(server), find_expiring_certificates(settings)) == (
         False,
         None,
         {},
@@ -158,7 +158,7 @@ def test_a_certificate_that_cannot_be_used_is_told_and_made_anew(
     assert files.renewal_is_due(), "a clock that was two days ahead has made it"
     monkeypatch.setattr(route_certificates, "LIFE_DAYS", 10)
     files.write([], joining=False)
-    assert "is valid until" in ending_certificates(settings)["certificate/routes"]
+    assert "is valid until" in find_expiring_certificates(settings)["certificate/routes"]
     monkeypatch.setattr(route_certificates, "LIFE_DAYS", -0.5)
     files.write([], joining=False)
     assert "ended on" in (route_file_fault(server) or "")
@@ -173,11 +173,11 @@ async def test_why_two_servers_do_not_connect_is_told_in_plain_words(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
     """Of the servers that this one calls, and of the last minute; an alarm has it while a node waits."""
-    monkeypatch.setattr("node.daemon.routes.ALONE_SECONDS", 0.01)
+    monkeypatch.setattr("node.daemon.route_tls.ALONE_SECONDS", 0.01)
     server = Server(tmp_path)
-    routes = Routes(settings_in(tmp_path), network(), server, [keys_of("sp1").signing])
-    routes.prepare(Register(network()), is_new=False)
-    assert await routes.why_alone() == ""
+    routes = RouteTlsManager(settings_in(tmp_path), network(), server, [keys_of("sp1").signing])
+    routes.prepare(NetworkState(network()), is_new=False)
+    assert await routes.explain_isolation() == ""
     now = datetime.datetime.now()  # noqa: DTZ005 - as nats-server writes it
     lines = [
         (now, "10.0.0.2:16222", "tls: first record does not look like a TLS handshake"),
@@ -199,7 +199,7 @@ async def test_why_two_servers_do_not_connect_is_told_in_plain_words(
             for at, address, error in lines
         )
     )
-    told = await routes.why_alone()
+    told = await routes.explain_isolation()
     assert "at 10.0.0.2:16222: its connections are in clear: give both nodes the same route_tls" in told
     assert "at 10.0.0.4:16222: its certificate does not name this address" in told
     assert "at 10.0.0.5:16222: it has another cluster secret" in told
@@ -208,14 +208,14 @@ async def test_why_two_servers_do_not_connect_is_told_in_plain_words(
 
         async def alarms() -> int:
             return await store.write(
-                lambda c: each(c, "SELECT COUNT(*) FROM alarm WHERE cleared IS NULL")[0][0]
+                lambda c: fetch_all(c, "SELECT COUNT(*) FROM alarm WHERE cleared IS NULL")[0][0]
             )
 
-        async with routes.telling_alone(store), asyncio.timeout(20):
+        async with routes.alarm_while_isolated(store), asyncio.timeout(20):
             while await alarms() != 3:  # noqa: ASYNC110 - tests alone wait
                 await asyncio.sleep(0.01)
         assert await alarms() == 0
     new = settings_in(tmp_path).model_copy(update={"sp": "sp4"})
-    routes = Routes(new, network(), server, [keys_of("sp4").signing])
-    routes.prepare(Register(network()), is_new=True)
-    assert "yakujo admit" in await routes.why_alone()
+    routes = RouteTlsManager(new, network(), server, [keys_of("sp4").signing])
+    routes.prepare(NetworkState(network()), is_new=True)
+    assert "yakujo admit" in await routes.explain_isolation()

@@ -3,14 +3,14 @@
 from pathlib import Path
 
 import pytest
-from founding import BROKER, INVESTOR, RIVAL
-from judging import judged_by
+from inline_workers import judged_by
 from memory_ledger import MemoryLedger
 from messages import fix, report
-from native_words import heard, instruction
+from native_messages import heard, instruction
+from network_setup import BROKER, INVESTOR, RIVAL
 from scene import Scene, in_folder, running
 
-from node.replica import looking_ahead
+from node.replica import lookahead
 
 SERVED = {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": (BROKER,)}
 
@@ -35,7 +35,7 @@ async def test_an_answer_names_all_accounts_that_differ(
     scene: Scene, judges: int, monkeypatch: pytest.MonkeyPatch
 ):
     """Also where all that was said of the trade is applied at once."""
-    monkeypatch.setattr(looking_ahead, "WORTH_JUDGING", 1)
+    monkeypatch.setattr(lookahead, "WORTH_JUDGING", 1)
     scene.sp1.make_workers = judged_by(judges)
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1"))

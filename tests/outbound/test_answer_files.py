@@ -19,7 +19,7 @@ class Collecting(MemoryLink):
 
     seconds = 30.0
 
-    def collects(self, client: str) -> float | None:
+    def collection_seconds(self, client: str) -> float | None:
         """See CollectingLink."""
         return self.seconds if client == "investor" else None
 

@@ -3,10 +3,10 @@
 from pathlib import Path
 
 import pytest
-from founding import BROKER, INVESTOR, RIVAL, client
 from memory_ledger import MemoryLedger
 from messages import report
-from native_words import heard, instruction
+from native_messages import heard, instruction
+from network_setup import BROKER, INVESTOR, RIVAL, client
 from scene import Scene, in_folder, running
 
 SERVED = {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": (INVESTOR,)}

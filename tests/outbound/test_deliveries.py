@@ -4,15 +4,15 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
 
-from founding import INVESTOR
+from network_setup import INVESTOR
 
 from canonical.answer import Answer, AnswerStatus
 from canonical.message import Kind, Role
 from canonical.result import Source
 from node.clients.client import Client
-from node.outbound.deliveries import Deliveries
+from node.outbound.deliveries import DeliveryRouter
 from node.outbound.retryable import queue_reply
-from node.store.store import each, open_store
+from node.store.store import fetch_all, open_store
 
 REASON = "the secret word does not fit"
 
@@ -34,11 +34,11 @@ def test_what_cannot_be_said_is_kept(tmp_path: Path, capsys: Any):
     client = cast(Client, Speechless())
     connection = open_store(tmp_path / "node.db")
     for _ in range(2):  # after a crash, again
-        queue_reply(connection, Deliveries("sp2", {"mute": client}), client, "J", answer, {})
-    assert each(connection, "SELECT key, client, kind, reason FROM set_aside") == [
+        queue_reply(connection, DeliveryRouter("sp2", {"mute": client}), client, "J", answer, {})
+    assert fetch_all(connection, "SELECT key, client, kind, reason FROM set_aside") == [
         ("a-0/mute", "mute", "reply", REASON)
     ]
-    assert each(connection, "SELECT * FROM delivery") == []
+    assert fetch_all(connection, "SELECT * FROM delivery") == []
     connection.close()
     shown = capsys.readouterr()
     assert "internal error while writing the reply" in shown.out + shown.err

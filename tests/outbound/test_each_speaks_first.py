@@ -7,23 +7,23 @@ from datetime import date
 from pathlib import Path
 
 import pytest
-from founding import BROKER, INVESTOR, SERVED, client, founded
+from crashes import CrashPoint, hand_over, kept_alive
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from mortal import Moment, hand_over, kept_alive
-from page_people import person
+from network_setup import BROKER, INVESTOR, SERVED, client, founded
+from page_users import person
 from page_views import AT, viewing
 from scene import Node, Scene, in_folder, running, until
 
-from node.api.shown_trades import TradesAsked
-from node.api.trades import page_of_trades, trade_shown
-from node.clients.reading_rights import Right, Rights
-from node.inspection.view import View
-from node.overview.telling import today, why
+from node.api.trade_models import TradeListQuery
+from node.api.trades import load_trade_details, load_trade_list
+from node.clients.permissions import AccessRights, Permission
+from node.inspection.store_reader import StoreReader
+from node.overview.day_summary import explain_trade, summarize_day
 from node.store.store import STORE_FILE, read_store
-from node.trade_index.asked import Search
 from node.trade_index.cash import DateRange
 from node.trade_index.index import TradeIndex
+from node.trade_index.search_query import SearchQuery
 
 MANAGERS = ("investor", "fix", "mt", "json")
 BROKERS = ("broker", "mt-broker")
@@ -61,20 +61,20 @@ def copies(node: Node) -> dict[str, list[str]]:
 
 async def shown(node: Node, institution: str, reference: str) -> str:
     """All that an institution is shown of a trade by API, page, terminal and export, and all it was sent."""
-    rights = Rights("client", institution, frozenset(Right))
+    rights = AccessRights("client", institution, frozenset(Permission))
     with (
         closing(read_store(node.folder / STORE_FILE)) as connection,
         closing(TradeIndex(node.folder)) as index,
     ):
-        view = View(node.settings, node.network, connection)
+        view = StoreReader(node.settings, node.network, connection)
         index.catch_up(view, 5.0)
         told = [
-            str(trade_shown(view, rights, reference)),
-            str(page_of_trades(view, rights, TradesAsked())),
-            str(today(view, index, institution, date(2026, 11, 20), AT)),
-            str(why(view, institution, reference, AT)),
+            str(load_trade_details(view, rights, reference)),
+            str(load_trade_list(view, rights, TradeListQuery())),
+            str(summarize_day(view, index, institution, date(2026, 11, 20), AT)),
+            str(explain_trade(view, institution, reference, AT)),
             str(index.cash(institution, DAYS)),
-            str(index.search(institution, Search())),
+            str(index.search(institution, SearchQuery())),
         ]
     async with viewing(node) as seen:
         who = person("reader", institution, "act")
@@ -116,7 +116,8 @@ async def test_it_comes_once_however_often_nodes_die(tmp_path: Path):
     """At any write: what lets it go and what tells it are one."""
     chance, scene = random.Random(11), made(tmp_path)
     deaths = {
-        sp: [(chance.randint(2, 14), chance.choice(list(Moment))) for _ in range(8)] for sp in ("sp1", "sp2")
+        sp: [(chance.randint(2, 14), chance.choice(list(CrashPoint))) for _ in range(8)]
+        for sp in ("sp1", "sp2")
     }
     async with kept_alive(scene, deaths) as died:
         await hand_over(scene.sp1, "broker", report("B1", order="T1", commission="56911"), "1")

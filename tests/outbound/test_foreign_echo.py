@@ -5,8 +5,8 @@ import re
 from datetime import datetime, tzinfo
 
 import pytest
-from founding import BROKER, INVESTOR, client, network
 from mapping_scene import SAMPLES, fix_bytes, said, sample
+from network_setup import BROKER, INVESTOR, client, network
 
 import node.clients.client
 from canonical.answer import Answer, AnswerStatus, Finality, FundAnswer
@@ -18,9 +18,9 @@ from canonical.problems import Problem, Rule
 from canonical.result import Difference, Source, Status
 from canonical.submission import SUBMISSION, Submission, read_submission
 from node.clients.client import Client
-from node.clients.code_lookup import Directory
-from node.clients.parsing import Parser, Ready, UnresolvedMessage
-from node.publishing.outbox import OwnSubmissions
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.parsing import MessageParser, ParsedSubmission, UnresolvedMessage
+from node.publishing.outbox import OwnSubmissionCache
 from node.setup.settings import ClientSettings
 
 # The samples' own codes, as those of the scene.
@@ -69,14 +69,14 @@ def _on_mt(name: str) -> ClientSettings:
     return client(named, format="swift_mt", mappings="mt", reads=reads, copies={})
 
 
-def readies(case: str) -> list[Ready]:
+def readies(case: str) -> list[ParsedSubmission]:
     """What an SP that has the raw bytes of a sample makes of it."""
     [file] = (SAMPLES / case).glob("message.*")
     raw = file.read_bytes()
     for old, new in CODES.items():
         raw = raw.replace(old, new)
     raw = fix_bytes(raw.decode()) if file.suffix == ".fix" else raw
-    one, parser = client_for(case), Parser(Directory(network()))
+    one, parser = client_for(case), MessageParser(MasterDataIndex(network()))
     items = parser.items(one, hashlib.sha256(raw).hexdigest(), raw)
     waiting = [item for item in items if isinstance(item, UnresolvedMessage)]
     if waiting:  # for its other parts, or for who it answers
@@ -88,10 +88,10 @@ def readies(case: str) -> list[Ready]:
         mapping = one.mapping(first.name)
         other = others.get(first.name, BROKER) if mapping.looks_up or mapping.looks_up_own else None
         items = list(parser.read(one, first.name, parts, first.source, other))
-    return [item for item in items if isinstance(item, Ready)]
+    return [item for item in items if isinstance(item, ParsedSubmission)]
 
 
-def foreign(ready: Ready) -> Submission:
+def foreign(ready: ParsedSubmission) -> Submission:
     """What another SP reads on the ledger."""
     return SUBMISSION.validate_json(canonical_bytes(ready.submission))
 
@@ -211,8 +211,8 @@ def test_what_has_several_entries_is_answered(said: str, instead: str) -> None:
     text = (SAMPLES / case / "message.fix").read_text("utf-8")
     assert said in text
     one, raw = client_for(case), fix_bytes(text.replace(said, instead))
-    [ready] = Parser(Directory(network())).items(one, hashlib.sha256(raw).hexdigest(), raw)
-    assert isinstance(ready, Ready)
+    [ready] = MessageParser(MasterDataIndex(network())).items(one, hashlib.sha256(raw).hexdigest(), raw)
+    assert isinstance(ready, ParsedSubmission)
     found = one.foreign_echo(foreign(ready))
     assert found is not None
     assert found[0] == "AK"
@@ -243,8 +243,8 @@ def test_client_that_sends_no_such_thing_is_not_answered() -> None:
 @pytest.mark.parametrize("case", SOUND)
 def test_what_a_node_has_written_itself_is_what_others_read(case: str):
     """It does not read its own submissions again: a difference would have two nodes judge unlike."""
-    own = OwnSubmissions()
+    own = OwnSubmissionCache()
     for ready in readies(case):
-        own.keep(ready.plaintext, ready.submission, ready.digests)
+        own.add(ready.plaintext, ready.submission, ready.digests)
         assert repr(own.take(ready.plaintext)) == repr(read_submission(ready.plaintext))
         assert own.take(ready.plaintext) is None

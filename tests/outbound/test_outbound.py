@@ -5,15 +5,15 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from founding import INVESTOR
 from memory_ledger import MemoryLedger
 from memory_link import MemoryLink
 from messages import block, file
+from network_setup import INVESTOR
 from scene import Node, Scene, in_folder, outcomes, running, until
 
 from adapters.link import Delivery
 from node.clients.client import Client
-from node.outbound.sending import Outbound
+from node.outbound.sender import DeliverySender
 from node.store.store import StoreError
 
 QUOTING = "quotes 56910000"
@@ -158,7 +158,7 @@ async def test_a_client_is_released_at_any_moment(monkeypatch: pytest.MonkeyPatc
     """News may come just then. A task that went on would hold up a reload, and the node's end, for ever."""
     changed, links = asyncio.Event(), {"investor": MemoryLink()}
     store: Any = None
-    outbound = Outbound(links, {}, store, changed)
+    outbound = DeliverySender(links, {}, store, changed)
     monkeypatch.setattr(outbound, "_next", lambda *_: ([], 3_600.0))
     running = asyncio.create_task(outbound.run())
     for steps in range(10):
@@ -168,6 +168,6 @@ async def test_a_client_is_released_at_any_moment(monkeypatch: pytest.MonkeyPatc
             await asyncio.sleep(0)
         async with asyncio.timeout(10):
             await outbound.release(["investor"])
-        outbound.change(links)
+        outbound.set_links(links)
     running.cancel()
     await asyncio.wait({running})

@@ -11,7 +11,7 @@ from canonical.encoding import canonical_bytes
 from canonical.message import Kind, Message
 from canonical.submission import Submission
 from node.clients.client import Client
-from node.outbound.earlier_messages import ended, replaced_by
+from node.outbound.earlier_messages import build_cancellation_copies, find_replaced_message
 from node.publishing.outbox import queue_submission
 from node.store.store import open_store
 
@@ -23,7 +23,7 @@ class Told:
 
     settings = SimpleNamespace(copies={Kind.ALLOCATION_INSTRUCTION: "J"})
 
-    def tells_cancellations(self, _: Any) -> bool:
+    def can_copy_cancellation(self, _: Any) -> bool:
         """Always."""
         return True
 
@@ -49,10 +49,10 @@ def test_each_hears_of_its_own(tmp_path: Path):
     later = message({"instruction": "ORDER-1", "broker": BROKER, "funds": FUNDS[:1], "quantity": "20000"})
     queue_submission(connection, _submitted(later), INVESTOR, BROKER, INVESTOR)
     taken_back = message({"cancellation": "C-1", "cancels": "ORDER-1", "broker": BROKER})
-    (copy,) = ended(connection, cast(Client, Told()), taken_back, INVESTOR)
+    (copy,) = build_cancellation_copies(connection, cast(Client, Told()), taken_back, INVESTOR)
     assert copy.write() == [b"%b 2" % BROKER.encode()]
     again = message({"instruction": "ORDER-2", "replaces": "ORDER-1", "broker": BROKER, "funds": FUNDS})
-    before = replaced_by(connection, again, INVESTOR)
+    before = find_replaced_message(connection, again, INVESTOR)
     assert before is not None
     assert before.broker.lei == BROKER
     connection.close()

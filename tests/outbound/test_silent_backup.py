@@ -6,18 +6,18 @@ from io import StringIO
 from pathlib import Path
 
 import pytest
-from beside import seen
-from founding import BROKER, INVESTOR, RIVAL, client
 from memory_ledger import MemoryLedger
 from messages import report
-from native_words import instruction
+from native_messages import instruction
+from network_setup import BROKER, INVESTOR, RIVAL, client
 from rich.console import Console
 from scene import Scene, in_folder, running, until
+from store_reader import seen
 
 from node.commands.market_clock import MarketClock
-from node.commands.status import show
-from node.commands.trace_answer import print_course
-from node.inspection.status import status_of
+from node.commands.status import print_status
+from node.commands.trace_summary import print_timeline
+from node.inspection.status import read_node_status
 from node.inspection.trade_trace import trace
 from node.store.delivery_table import queue_again
 from node.store.store import STORE_FILE
@@ -97,9 +97,9 @@ async def test_nobody_is_told_that_it_has_had_what_it_keeps_to_itself(scene: Sce
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.settled()
         with seen(scene.sp3) as view:
-            status, found = status_of(view), trace(view, "B-1")
-            show(status, clock, screen)
-            print_course(screen, found, clock)
+            status, found = read_node_status(view), trace(view, "B-1")
+            print_status(status, clock, screen)
+            print_timeline(screen, found, clock)
     [queue] = status.deliveries
     assert (queue.delivered, queue.waiting, queue.held_back) == (0, 0, 2)
     copies = [one for said in found.messages for one in said.deliveries]

@@ -3,10 +3,10 @@
 from pathlib import Path
 
 import pytest
-from founding import client
 from memory_ledger import MemoryLedger
 from messages import report
-from native_words import broker_cancellation, response, split
+from native_messages import broker_cancellation, response, split
+from network_setup import client
 from scene import Scene, in_folder, running
 from test_native_consent import amended
 

@@ -7,15 +7,17 @@ from running_node import yakujo
 
 from adapters.format import Fields
 from canonical.answer import Answer, AnswerStatus, Finality
-from node.clients.canonical_client import client_of
-from node.network.loading import load_network
+from node.clients.canonical_client import build_client
+from node.network.loader import load_network
 from node.network.network_file import Network
-from node.setup.settings import client_in
-from node.shadow.comparing import differences
-from node.shadow.told_messages import About, ToldMessages
+from node.setup.settings import load_client_settings
+from node.shadow.answer_decoder import AnswerDecoder, AnswerSubject
+from node.shadow.message_diff import find_field_differences
 
 ROOT = Path(__file__).parent.parent.parent
-CLIENTS = {path.stem: client_in(path) for path in sorted((ROOT / "conf" / "clients").glob("*.toml"))}
+CLIENTS = {
+    path.stem: load_client_settings(path) for path in sorted((ROOT / "conf" / "clients").glob("*.toml"))
+}
 SPOKEN = [name for name, client in CLIENTS.items() if client.reads and not client.format.unmapped]
 IN_WORDS = ("AR",)  # has no code for what has been compared
 GOLDEN = ROOT / "tests" / "golden" / "mapping" / "write"
@@ -42,10 +44,10 @@ def test_answers_are_read_back_and_told_apart(
     name: str, network: Network, answers: dict[AnswerStatus, Answer]
 ) -> None:
     """Each by the client's reference; a trade that matches is not taken for one that does not."""
-    client = client_of(CLIENTS[name], network, "SPAAJPJT")
-    told = ToldMessages(client)
+    client = build_client(CLIENTS[name], network, "SPAAJPJT")
+    told = AnswerDecoder(client)
     for mapping in client.settings.reads.values():
-        said: dict[AnswerStatus, dict[About, list[Fields]]] = {}
+        said: dict[AnswerStatus, dict[AnswerSubject, list[Fields]]] = {}
         for status, answer in answers.items():
             read = [told.read(raw) for raw in client.answer(mapping, answer, {"17": "E1"})]
             said[status] = {about: messages for one in read for about, messages in one.items()}
@@ -53,4 +55,4 @@ def test_answers_are_read_back_and_told_apart(
         good, bad = said[AnswerStatus.MATCHED], said[AnswerStatus.MISMATCHED]
         for about in good.keys() & bad.keys():
             if not about.fund and about.message not in IN_WORDS:
-                assert list(differences(good[about][0], bad[about][0], told.fields[about.message]))
+                assert list(find_field_differences(good[about][0], bad[about][0], told.fields[about.message]))

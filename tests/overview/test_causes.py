@@ -22,16 +22,16 @@ from canonical.result import (
     TradeStatus,
 )
 from canonical.trade import Side
-from node.overview.break_texts import describe_problem, field_name, headline
-from node.overview.causes import causes
-from node.overview.facts import Held, Lack, OpenTrade, Reader, Refusal
+from node.overview.break_texts import describe_problem, field_name, format_headline
+from node.overview.causes import list_breaks
+from node.overview.models import Acts, OpenCause, Words
+from node.overview.open_trade import BreakViewer, MissingInput, OpenTrade, RejectionSummary, UnreleasedReason
 from node.overview.reasons import REFUSING
-from node.overview.today import Acts, OpenCause, Words
 
 BROKER, MANAGER = "5493001KJTIIGC8Y1R12", "529900T8BM49AURSDO55"
 NAMES = {BROKER: "Example Securities", MANAGER: "Example Asset Management"}
 AT = datetime(2026, 11, 20, 6, 10, tzinfo=UTC)
-READERS = {role: Reader(role, NAMES) for role in Role}
+READERS = {role: BreakViewer(role, NAMES) for role in Role}
 
 TRADE = OpenTrade(
     id="0123456789abcdef",
@@ -107,7 +107,7 @@ PARTNER = Partner(
     apart=(Difference(field="quantity", broker="3000", investor="30000"),),
 )
 PROBLEM = Problem(field="売買区分", rule=Rule.MALFORMED, text="not one of 買, 売")
-REFUSAL = Refusal("allocations.csv", AT, (PROBLEM,))
+REFUSAL = RejectionSummary("allocations.csv", AT, (PROBLEM,))
 
 KINDS: list[tuple[str, dict[str, Any], str, str, str]] = [
     # what is known; who acts for the broker and for the manager; what the manager reads in both languages
@@ -197,21 +197,21 @@ KINDS: list[tuple[str, dict[str, Any], str, str, str]] = [
     ),
     (
         "funds of the manager are still to come",
-        {**PENDING, "lacks": frozenset({Lack.SPLIT, Lack.FIGURES})},
+        {**PENDING, "lacks": frozenset({MissingInput.SPLIT, MissingInput.FIGURES})},
         "they you",
         "You have not fully allocated 1 trade with Example Securities to funds.",
         "Example Securities: 貴社のファンド配分が不足しています(1件)",
     ),
     (
         "figures of the broker are still to come",
-        {**PENDING, "lacks": frozenset({Lack.FIGURES})},
+        {**PENDING, "lacks": frozenset({MissingInput.FIGURES})},
         "you they",
         "Example Securities has not confirmed all funds of 1 trade.",
         "Example Securitiesの売買報告待ち(1件)",
     ),
     (
         "the manager has not affirmed",
-        {**PENDING, "lacks": frozenset({Lack.WORD})},
+        {**PENDING, "lacks": frozenset({MissingInput.WORD})},
         "they you",
         "You have neither sent figures for 1 trade with Example Securities nor affirmed.",
         "Example Securities: 貴社の運用指図または承認が未送信です(1件)",
@@ -239,14 +239,14 @@ KINDS: list[tuple[str, dict[str, Any], str, str, str]] = [
     ),
     (
         "the other side's node is away",
-        {"held": Held.WAITS},
+        {"held": UnreleasedReason.WAITS},
         "they they",
         "The result is on its way: Example Securities' service provider has yet to confirm it.",
         "Example Securities側サービスプロバイダーの結果確認待ち",
     ),
     (
         "the nodes disagree",
-        {"held": Held.DISPUTED},
+        {"held": UnreleasedReason.DISPUTED},
         "they they",
         "Your service provider and Example Securities' have different results, and are investigating.",
         "Example Securities側と貴社側のサービスプロバイダーで照合結果が不一致、調査中",
@@ -255,7 +255,7 @@ KINDS: list[tuple[str, dict[str, Any], str, str, str]] = [
 
 
 def seen(known: dict[str, Any], role: Role) -> OpenCause:
-    (cause,) = causes([replace(TRADE, **known)], READERS[role])
+    (cause,) = list_breaks([replace(TRADE, **known)], READERS[role])
     return cause
 
 
@@ -304,7 +304,7 @@ def test_what_is_wrong_with_a_message_is_told_with_its_place(
 def test_one_habit_is_one_cause_with_its_money():
     known = differing("2845", "2846", (DOWN, HALF_UP))
     trades = [replace(TRADE, id=f"{n:016x}", since=AT + timedelta(minutes=n), **known) for n in range(9)]
-    (cause,) = causes(trades, READERS[Role.INVESTOR], rows_max=2)
+    (cause,) = list_breaks(trades, READERS[Role.INVESTOR], rows_max=2)
     assert (cause.count, cause.amount, cause.currency) == (9, "9", "JPY")
     assert cause.text.en == "1 yen in each of 9 funds, 9 yen in all."
     assert cause.text.ja == "9ファンドで各1円、合計9円の差異"
@@ -312,18 +312,20 @@ def test_one_habit_is_one_cause_with_its_money():
         ("F2", "2846", "2845", "A-14")
     ] * 2
     assert cause.more == 7
-    assert cause.key == causes(trades[:1], READERS[Role.INVESTOR])[0].key, "it stays while trades come and go"
+    assert cause.key == list_breaks(trades[:1], READERS[Role.INVESTOR])[0].key, (
+        "it stays while trades come and go"
+    )
 
 
 def test_trades_without_figures_to_compare_are_told_with_what_they_come_to():
     alone = {**ALONE, "spoke": frozenset({Role.BROKER})}
     trades = [replace(TRADE, id=f"{n:016x}", **alone) for n in range(3)]
-    (cause,) = causes(trades, READERS[Role.INVESTOR])
+    (cause,) = list_breaks(trades, READERS[Role.INVESTOR])
     assert cause.text.en == (
         "Buy 30,000 of 7203 Toyota Motor at 2,845.5, and 2 more, worth 256,095,000 yen in all."
     )
     assert cause.text.ja == "7203 Toyota Motor 買 30,000 単価2,845.5 ほか2件、約定代金計256,095,000円"
-    (mixed,) = causes([*trades, replace(TRADE, currency="USD", **alone)], READERS[Role.INVESTOR])
+    (mixed,) = list_breaks([*trades, replace(TRADE, currency="USD", **alone)], READERS[Role.INVESTOR])
     assert "worth" not in mixed.text.en
 
 
@@ -337,7 +339,7 @@ def test_the_step_has_the_figures_that_close_it():
     )
     assert cause.step.ja == "A-14(F2)の消費税を2,845円、受渡金額を28,486,300円に訂正してください。"
     reader = replace(READERS[Role.INVESTOR], corrects="訂正")
-    (own,) = causes([replace(TRADE, **known)], reader)
+    (own,) = list_breaks([replace(TRADE, **known)], reader)
     assert own.step is not None
     assert own.step.en.startswith("Send 訂正 for A-14 with consumption tax 2,845")
 
@@ -362,16 +364,16 @@ def test_the_step_has_the_figures_that_close_it():
 def test_the_day_is_a_sentence(figures: tuple[int, int, int, int | None], en: str, ja: str):
     *counts, minutes = figures
     left = timedelta(minutes=minutes) if minutes is not None else None
-    assert headline(*counts, left) == Words(en=en, ja=ja)
+    assert format_headline(*counts, left) == Words(en=en, ja=ja)
 
 
 def test_each_trade_stands_once_and_what_needs_the_reader_first():
     mixed = [replace(TRADE, id=f"{n:016x}", **known) for n, (_, known, *_) in enumerate(KINDS * 2)]
-    found = causes(mixed, READERS[Role.INVESTOR])
+    found = list_breaks(mixed, READERS[Role.INVESTOR])
     assert sum(cause.count for cause in found) == len(mixed)
     waits = [cause.acts is Acts.THEY for cause in found]
     assert waits == sorted(waits)
-    assert found == causes(reversed(mixed), READERS[Role.INVESTOR]), "their order does not matter"
+    assert found == list_breaks(reversed(mixed), READERS[Role.INVESTOR]), "their order does not matter"
 
 
 def test_what_keeps_two_trades_apart_is_counted_once():
@@ -382,10 +384,10 @@ def test_what_keeps_two_trades_apart_is_counted_once():
         for role in Role
     ]
     for reader in READERS.values():
-        (one,) = causes(halves[:2], reader)
+        (one,) = list_breaks(halves[:2], reader)
         assert "27,000 apart" in one.text.en
         assert "差異27,000" in one.text.ja
-        (two,) = causes(halves, reader)
+        (two,) = list_breaks(halves, reader)
         assert (one.count, two.count, len(two.rows)) == (1, 2, 2)
         assert two.text.en == "27,000 in each of 2 pairs, 54,000 in all."
         assert two.text.ja == "2組で各27,000、合計54,000の差異"

@@ -11,25 +11,25 @@ from adapters.bounded_problem import build_problem
 from adapters.mapping.field_classes import field_classes
 from adapters.messages import CodedText
 from canonical.problems import Problem, Rule
-from node.clients.refusal_log import load_problems
-from node.overview.mistakes import mistake
+from node.clients.rejection_log import load_problems
+from node.overview.japanese_problems import translate_problem
 
 
 def test_a_code_is_no_part_of_a_problems_bytes():
     text = CodedText("material_margin")
     coded, plain = (build_problem(field="544", rule=Rule.UNSUPPORTED, text=one) for one in (text, str(text)))
     assert coded.model_dump_json() == plain.model_dump_json()
-    assert mistake(coded).startswith("信用取引には対応していません")
-    assert mistake(plain) == "この内容には対応していません。"
+    assert translate_problem(coded).startswith("信用取引には対応していません")
+    assert translate_problem(plain) == "この内容には対応していません。"
 
 
 @pytest.mark.parametrize("name", ["fix", "iso20022", "swift_mt"])
 def test_every_material_field_has_its_own_japanese(name: str):
-    general = mistake(Problem(field="any", rule=Rule.UNSUPPORTED, text="English"))
+    general = translate_problem(Problem(field="any", rule=Rule.UNSUPPORTED, text="English"))
     texts = [CodedText(fields.cause) for fields in field_classes(name).material]
     assert texts
     assert general not in {
-        mistake(build_problem(field="any", rule=Rule.UNSUPPORTED, text=one)) for one in texts
+        translate_problem(build_problem(field="any", rule=Rule.UNSUPPORTED, text=one)) for one in texts
     }
 
 
@@ -38,7 +38,7 @@ async def test_a_stored_rejection_keeps_its_code(tmp_path: Path):
         await scene.sp2.arrives("investor", file(block("A1").replace(",2845.5,", ",284550,")))
         await scene.settled()
         [(problems, codes)] = scene.sp2.rows("SELECT problems, codes FROM refused")
-    assert "数量×単価が金額の100倍" in mistake(load_problems(problems, codes)[0])
-    assert mistake(load_problems(problems, "[]")[0]).endswith("合いません。"), (
+    assert "数量×単価が金額の100倍" in translate_problem(load_problems(problems, codes)[0])
+    assert translate_problem(load_problems(problems, "[]")[0]).endswith("合いません。"), (
         "as an earlier release stored it"
     )

@@ -9,21 +9,21 @@ from pathlib import Path
 
 import pytest
 from api_scene import figures
-from founding import BROKER, INVESTOR, RIVAL, client
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, RIVAL, client
 from scene import DAY, Node, Scene, in_folder, running, until
 
-from node.clients.reading_rights import Rights
+from node.clients.permissions import AccessRights
 from node.daemon import compose
-from node.inspection.view import View
-from node.overview.resent import Deal, amounts_in, deal_in, says_again
-from node.overview.silence import Silence, Silences, _last_said, told
-from node.overview.telling import today, why
-from node.overview.today import Acts, Today
-from node.page.trade_story import story
+from node.inspection.store_reader import StoreReader
+from node.overview.counterparty_timing import CounterpartyTiming, TimingTracker, _last_said, describe_timing
+from node.overview.day_summary import explain_trade, summarize_day
+from node.overview.models import Acts, Today
+from node.overview.resubmissions import TradeFingerprint, build_fingerprint, extract_amounts, is_resubmission
+from node.page.trade_timeline import build_timeline
 from node.register.ledger_time import machine_clock
-from node.store.sealed_days import read_store
+from node.store.archived_days import read_store
 from node.store.store import STORE_FILE
 from node.trade_index.index import TradeIndex
 
@@ -45,18 +45,18 @@ async def scene(tmp_path: Path) -> AsyncIterator[Scene]:
 
 
 @contextmanager
-def viewed(node: Node) -> Iterator[View]:
+def viewed(node: Node) -> Iterator[StoreReader]:
     connection = read_store(node.folder / STORE_FILE)
     try:
         connection.execute("BEGIN")
-        yield View(node.settings, node.network, connection)
+        yield StoreReader(node.settings, node.network, connection)
     finally:
         connection.close()
 
 
 def day_of(node: Node, institution: str, at: datetime = AT) -> Today:
     with TradeIndex(node.folder) as index, viewed(node) as view:
-        return today(view, index, institution, None, at)
+        return summarize_day(view, index, institution, None, at)
 
 
 async def test_each_side_reads_its_own_day(scene: Scene):
@@ -164,16 +164,16 @@ async def test_what_was_refused_is_forgotten_once_its_trade_is_sent_under_anothe
 
 @pytest.mark.parametrize("written", ["30,000 2845.50", "30000, 2845,5", "30000 2845.5"])
 def test_a_trade_is_known_again_however_its_numbers_are_written(written: str):
-    def stated(price: str) -> Deal:
+    def stated(price: str) -> TradeFingerprint:
         terms = {"instrument": {"isin": "JP3633400001", "japan_code": "7203"}}
         told = {"reference": "A1", "terms": terms, "block": {"quantity": "30000", "price": {"value": price}}}
-        found = deal_in(told, 1)
+        found = build_fingerprint(told, 1)
         assert found is not None
         return found
 
     text = f"7203 {written}".encode()
-    words = {*re.findall(rb"[\w.]+", text), *amounts_in(text)}
-    assert [says_again(stated(price), words, ()) for price in ("2845.5", "2846")] == [True, False]
+    words = {*re.findall(rb"[\w.]+", text), *extract_amounts(text)}
+    assert [is_resubmission(stated(price), words, ()) for price in ("2845.5", "2846")] == [True, False]
 
 
 async def test_what_is_sent_after_a_quiet_hour_has_its_own_hour(tmp_path: Path):
@@ -194,12 +194,12 @@ async def test_what_is_sent_after_a_quiet_hour_has_its_own_hour(tmp_path: Path):
         await scene.settled()
         assert day_of(scene.sp2, INVESTOR).causes[0].title.en.startswith("Commission")
         with viewed(scene.sp2) as view:
-            rights = Rights("investor", INVESTOR, frozenset())
-            told = why(view, INVESTOR, "A1", AT)
+            rights = AccessRights("investor", INVESTOR, frozenset())
+            told = explain_trade(view, INVESTOR, "A1", AT)
             assert told is not None
             [own] = [
                 one
-                for one in story(view, rights, told.trade, ("A1",))
+                for one in build_timeline(view, rights, told.trade, ("A1",))
                 if "A1" in one.references and one.kinds
             ]
             assert own.at >= before
@@ -220,7 +220,7 @@ async def test_a_correction_that_was_sent_as_a_new_trade_needs_its_sender(scene:
 
 async def test_the_rows_that_it_offers_close_the_trade(scene: Scene):
     with viewed(scene.sp2) as view:
-        told = why(view, INVESTOR, "A2", AT)
+        told = explain_trade(view, INVESTOR, "A2", AT)
         [ready] = told.rows if told is not None else ()
     assert ready.row.startswith("A2-R1,訂正,A2,")
     await scene.sp2.arrives("investor", f"{ready.header}\n{ready.row}\n".encode("cp932"))
@@ -241,7 +241,7 @@ async def test_who_sends_no_rows_is_offered_none(tmp_path: Path):
         await scene.sp2.arrives("investor", json.dumps({"messages": [message]}).encode())
         await scene.settled()
         with viewed(scene.sp2) as view:
-            told = why(view, INVESTOR, "A1", AT)
+            told = explain_trade(view, INVESTOR, "A1", AT)
     assert told is not None
     assert told.reason.en.startswith("Commission")
     assert told.rows == ()
@@ -264,7 +264,7 @@ async def test_two_trades_that_are_probably_one_are_told_together(tmp_path: Path
 
 async def test_why_has_both_figures_and_what_to_do(scene: Scene):
     with viewed(scene.sp2) as view:
-        told = why(view, INVESTOR, "A2", AT)
+        told = explain_trade(view, INVESTOR, "A2", AT)
         assert told is not None
         assert [(each.field, each.yours, each.theirs) for each in told.figures] == [
             ("commission", "50000", "56910"),
@@ -273,36 +273,36 @@ async def test_why_has_both_figures_and_what_to_do(scene: Scene):
         assert told.acts is Acts.BOTH, "they have agreed on no rule for it"
         assert told.step is not None
         assert "訂正 for A2 with commission 56,910 and net amount 56,972,601 for fund F1" in told.step.en
-        agreed = why(view, INVESTOR, "A1", AT)
+        agreed = explain_trade(view, INVESTOR, "A1", AT)
         assert agreed is not None
         assert (agreed.acts, agreed.step) == (None, None)
-        assert why(view, INVESTOR, "nothing", AT) is None
-        assert why(view, RIVAL, "A2", AT) is None, "it is another institution's"
+        assert explain_trade(view, INVESTOR, "nothing", AT) is None
+        assert explain_trade(view, RIVAL, "A2", AT) is None, "it is another institution's"
 
 
 @pytest.mark.parametrize(
     ("silence", "said"),
     [
-        (Silence(time(14, 10), time(15, 20)), "nothing since 14:10, and usually finish by 15:20."),
-        (Silence(None, time(15, 20)), "nothing today, and usually finish by 15:20."),
-        (Silence(time(14, 10), None), "nothing since 14:10."),
+        (CounterpartyTiming(time(14, 10), time(15, 20)), "nothing since 14:10, and usually finish by 15:20."),
+        (CounterpartyTiming(None, time(15, 20)), "nothing today, and usually finish by 15:20."),
+        (CounterpartyTiming(time(14, 10), None), "nothing since 14:10."),
     ],
 )
-def test_how_long_the_other_side_is_silent_is_told(silence: Silence, said: str):
-    words = told(silence)
+def test_how_long_the_other_side_is_silent_is_told(silence: CounterpartyTiming, said: str):
+    words = describe_timing(silence)
     assert words is not None
     assert words.en == f"They have sent {said}"
-    assert told(Silence(None, None)) is None
+    assert describe_timing(CounterpartyTiming(None, None)) is None
 
 
 async def test_when_the_other_side_spoke_last_is_on_the_ledger(scene: Scene):
     """What is usual is not known after one day."""
     with TradeIndex(scene.sp1.folder) as index, viewed(scene.sp1) as view:
-        today(view, index, BROKER, None, AT)
-        assert Silences().of(view, index, BROKER, INVESTOR, DAY).usual is None
-        position = index.a_position(BROKER, INVESTOR, DAY)
+        summarize_day(view, index, BROKER, None, AT)
+        assert TimingTracker().of(view, index, BROKER, INVESTOR, DAY).usual is None
+        position = index.find_position(BROKER, INVESTOR, DAY)
         assert position is not None
-        assert index.a_position(BROKER, RIVAL, DAY) is None
+        assert index.find_position(BROKER, RIVAL, DAY) is None
         assert _last_said(view, position, INVESTOR) is not None
         assert _last_said(view, position, RIVAL) is None
 
@@ -314,7 +314,7 @@ async def test_an_agreed_trade_that_is_corrected_by_a_new_one(scene: Scene):
     )
     await scene.settled()
     with viewed(scene.sp2) as view:
-        told = why(view, INVESTOR, "A1-NEW", AT)
+        told = explain_trade(view, INVESTOR, "A1-NEW", AT)
     assert told is not None
     assert told.acts is Acts.YOU
     assert "If this corrects A1, cancel this one" in told.model_dump_json()

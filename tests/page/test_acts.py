@@ -9,29 +9,29 @@ from html import unescape
 
 import pytest
 import pytest_asyncio
-from casework import known
-from founding import BROKER, INVESTOR, RIVAL, SERVED, founded
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
 from page_browser import Browser, Page, served_page
-from page_people import let_in, person
+from page_users import let_in, person
 from page_views import sources_of
 from scene import Scene, in_folder, running
+from trade_notes import known
 
-from adapters.links.http.call import Call, RefusedError, Reply
+from adapters.links.http.call import HttpError, HttpRequest, HttpResponse
 from canonical.message import Kind
-from node.api.acts import Acting
-from node.api.questions import Questions
-from node.clients.reading_rights import Right, Rights
+from node.api.actions import ActionEndpoints
+from node.api.query_runner import QueryRunner
+from node.clients.permissions import AccessRights, Permission
 from node.clients.staff import staff_name
-from node.desk.desk import Desk
-from node.desk.topic import Answered, Asked, Told
-from node.inspection.view import View
+from node.desk.dispatcher import ActionDispatcher
+from node.desk.protocol import ActionRequest, ActionStatus, ResponseEnvelope
+from node.inspection.store_reader import StoreReader
 from node.page import accept_view, trade_view
-from node.page.acts_view import ActsShown
-from node.page.asking import Asking
+from node.page.actions_view import ActionPanel
+from node.page.node_client import ActionClient
 from node.register.ledger_time import machine_clock
-from node.replica.assembly import today_by
+from node.replica.assembly import make_business_date_clock
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 
@@ -53,8 +53,8 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     found = in_folder(tmp_path_factory.mktemp("acts"), MemoryLedger())
     for node in found.nodes.values():
         node.network = founded(SERVED, "matching/3", also=("F3",))
-        node.desk = Desk(node.settings, node.network)
-        node.today = today_by(node.network, machine_clock)()
+        node.desk = ActionDispatcher(node.settings, node.network)
+        node.today = make_business_date_clock(node.network, machine_clock)()
     found.sp2.clients = tuple(
         one.model_copy(update={"staff": {Kind.INVESTOR_CALCULATION: "allocations"}})
         if one.name == "investor"
@@ -91,19 +91,19 @@ async def pages(scene: Scene) -> AsyncIterator[dict[str, Page]]:
         yield found
 
 
-def asking_of(desk: Desk) -> Asking:
+def asking_of(desk: ActionDispatcher) -> ActionClient:
     """Asks a desk without a process between them."""
     tasks = set()
 
     async def answer(line: bytes) -> None:
-        asked = Asked.model_validate_json(line)
+        asked = ActionRequest.model_validate_json(line)
         told, more = await desk.answer(asked)
-        asking.hear(Answered(asked.number, told, dict(more)))
+        asking.on_response(ResponseEnvelope(asked.number, told, dict(more)))
 
     def write(line: bytes) -> None:
         tasks.add(asyncio.create_task(answer(line)))
 
-    asking = Asking(write)
+    asking = ActionClient(write)
     return asking
 
 
@@ -125,10 +125,10 @@ def heard(scene: Scene, sp: str, client: str) -> list[str]:
 
 
 @contextmanager
-def reading_of(scene: Scene) -> Iterator[View]:
+def reading_of(scene: Scene) -> Iterator[StoreReader]:
     """The store of the asset managers' node."""
     with closing(scene.sp2.reading()) as connection:
-        yield View(scene.sp2.settings, scene.sp2.network, connection)
+        yield StoreReader(scene.sp2.settings, scene.sp2.network, connection)
 
 
 def sent(scene: Scene, path: str) -> list[str]:
@@ -241,7 +241,7 @@ async def test_the_next_step_names_the_button_to_who_has_one(pages: dict[str, Pa
 
 async def test_what_was_sent_a_moment_ago_needs_nobody(pages: dict[str, Page]):
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(trade_view, "acts_of", lambda *_: ActsShown(is_under_way=True))
+        patch.setattr(trade_view, "build_action_panel", lambda *_: ActionPanel(is_under_way=True))
         _, text, _ = await opened(pages["sp2"], "tanaka", "A5")
     assert "Sent. The trade changes here" in text
     assert "Needs you" not in text
@@ -343,21 +343,23 @@ async def test_the_clients_own_system_gets_what_its_people_have_corrected(
 async def test_an_act_by_the_api_is_the_same_as_on_the_page(scene: Scene, pages: dict[str, Page]):
     browser, _, acts = await opened(pages["sp2"], "tanaka", "A12")
     path, offer = acts["Accept these figures"]
-    rights = Rights("investor", INVESTOR, frozenset({Right.INSTITUTION}))
-    questions = Questions(scene.sp2.settings, scene.sp2.network, 4, 20.0)
+    rights = AccessRights("investor", INVESTOR, frozenset({Permission.INSTITUTION}))
+    questions = QueryRunner(scene.sp2.settings, scene.sp2.network, 4, 20.0)
     with questions:
-        get, post = Acting(questions, scene.sp2.desk, 10.0).served()
-        told = json.loads((await get.handler(Call("investor", {"name": "A12"}), rights)).body)
+        get, post = ActionEndpoints(questions, scene.sp2.desk, 10.0).endpoints()
+        told = json.loads((await get.handler(HttpRequest("investor", {"name": "A12"}), rights)).body)
         assert [(one["act"], one["name"]) for one in told["acts"]] == [("accept", offer)]
         assert {"field": "proprietary:F1/0/commission", "yours": "50000", "theirs": "56910"} in told[
             "figures"
         ]
         for _ in range(2):
             body = json.dumps({"act": offer}).encode()
-            assert (await post.handler(Call("investor", {"name": "A12"}, body=body), rights)).status == 202
+            assert (
+                await post.handler(HttpRequest("investor", {"name": "A12"}, body=body), rights)
+            ).status == 202
         for body in (b"{}", b'{"act": "x", "seen": 1}', b"no"):
-            with pytest.raises(RefusedError) as refusal:
-                await post.handler(Call("investor", {"name": "A12"}, body=body), rights)
+            with pytest.raises(HttpError) as refusal:
+                await post.handler(HttpRequest("investor", {"name": "A12"}, body=body), rights)
             assert refusal.value.reply.status == 400
     assert (await browser.post(path, offer=offer)).to.endswith("?told=done")
     await scene.settled()
@@ -370,17 +372,17 @@ async def test_the_api_names_each_figure_that_it_cannot_take(scene: Scene, pages
     await scene.sp1.arrives("broker", report("B16", order="T16"))
     await scene.sp2.arrives("investor", file(block("A16", order="T16", commission="50000")))
     await scene.settled()
-    rights = Rights("investor", INVESTOR, frozenset({Right.INSTITUTION}))
+    rights = AccessRights("investor", INVESTOR, frozenset({Permission.INSTITUTION}))
     fund = "proprietary:F1/0"
     right = {f"{fund}/commission": "56910"}
-    with Questions(scene.sp2.settings, scene.sp2.network, 4, 20.0) as questions:
-        get, post = Acting(questions, scene.sp2.desk, 10.0).served()
+    with QueryRunner(scene.sp2.settings, scene.sp2.network, 4, 20.0) as questions:
+        get, post = ActionEndpoints(questions, scene.sp2.desk, 10.0).endpoints()
 
-        async def corrected(figures: dict[str, object], seen: int) -> Reply:
+        async def corrected(figures: dict[str, object], seen: int) -> HttpResponse:
             body = json.dumps({"seen": seen, "figures": figures}).encode()
-            return await post.handler(Call("investor", {"name": "A16"}, body=body), rights)
+            return await post.handler(HttpRequest("investor", {"name": "A16"}, body=body), rights)
 
-        seen = json.loads((await get.handler(Call("investor", {"name": "A16"}), rights)).body)["seen"]
+        seen = json.loads((await get.handler(HttpRequest("investor", {"name": "A16"}), rights)).body)["seen"]
         for name, value, rule in (
             (f"{fund}/comission", "56910", "unknown_field"),
             (f"{fund}/net", "56972601", "unknown_field"),  # it follows
@@ -390,14 +392,14 @@ async def test_the_api_names_each_figure_that_it_cannot_take(scene: Scene, pages
             (f"{fund}/quantity", "1", "sum"),
             (f"{fund}/consumption_tax", 5691, "malformed"),
         ):
-            with pytest.raises(RefusedError) as refusal:
+            with pytest.raises(HttpError) as refusal:
                 await corrected({**right, name: value}, seen)
             told = json.loads(refusal.value.reply.body)
             assert refusal.value.reply.status == 400
             assert (name, str(value), rule) in [
                 (one["field"].removeprefix("figures."), one["value"], one["rule"]) for one in told["problems"]
             ]
-        with pytest.raises(RefusedError) as refusal:
+        with pytest.raises(HttpError) as refusal:
             await corrected(right, seen - 1)
         assert refusal.value.reply.status == 409
         for _ in range(2):  # as after a lost connection
@@ -477,6 +479,6 @@ async def test_only_who_may_act_for_the_institution_does(scene: Scene, pages: di
     assert desk is not None
     for name in ("mori", "nobody"):  # the node does not take the page's word for it
         what = {"trade": path.split("/")[2], "offer": offer}
-        answer = await desk.answer(Asked(number=1, person=name, about="act", what=what))
-        assert answer.told is Told.FORBIDDEN
+        answer = await desk.answer(ActionRequest(number=1, person=name, about="act", what=what))
+        assert answer.told is ActionStatus.FORBIDDEN
     assert not sent(scene, path)

@@ -7,19 +7,19 @@ from decimal import Decimal
 
 import pytest
 import pytest_asyncio
-from founding import INVESTOR, SERVED, founded
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import INVESTOR, SERVED, founded
 from page_browser import Browser, Page, served_page
-from page_people import let_in, person
+from page_users import let_in, person
 from page_views import sources_of
 from scene import Scene, in_folder, running
 from test_acts import asking_of
 
-from node.casework.deed import Did, deeds
-from node.desk.desk import Desk
+from node.casework.user_action import UserActionKind, iter_user_actions
+from node.desk.dispatcher import ActionDispatcher
 from node.register.ledger_time import machine_clock
-from node.replica.assembly import today_by
+from node.replica.assembly import make_business_date_clock
 from node.setup.page_settings import Act, ApprovalSettings, PageSettings
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
@@ -40,8 +40,8 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     node = found.sp2
     for each in found.nodes.values():
         each.network = founded(SERVED, "matching/3")
-        each.today = today_by(each.network, machine_clock)()
-    node.desk = Desk(node.settings.model_copy(update={"page": PAGE}), node.network)
+        each.today = make_business_date_clock(each.network, machine_clock)()
+    node.desk = ActionDispatcher(node.settings.model_copy(update={"page": PAGE}), node.network)
     async with running(found):
         for number in range(1, 4):
             await found.sp1.arrives("broker", report(f"B{number}", order=f"T{number}"))
@@ -109,8 +109,11 @@ async def test_another_person_approves_and_then_it_is_sent_once(scene: Scene, pa
     assert (await colleague.post(to, proposal=name, approves="")).to.endswith("answered=changed")
     assert sent(scene) == before + 1
     assert "Nobody has to act" in (await colleague.get(f"/trades/{trade}")).text
-    known = [one.deed for one in deeds(scene.sp2.reading(), INVESTOR, trade=trade)]
-    assert [(one.did, one.person) for one in known] == [(Did.PROPOSED, "tanaka"), (Did.APPROVED, "suzuki")]
+    known = [one.deed for one in iter_user_actions(scene.sp2.reading(), INVESTOR, trade=trade)]
+    assert [(one.did, one.person) for one in known] == [
+        (UserActionKind.PROPOSED, "tanaka"),
+        (UserActionKind.APPROVED, "suzuki"),
+    ]
 
 
 async def test_what_is_turned_down_is_not_sent(scene: Scene, page: Page):

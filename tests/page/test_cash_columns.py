@@ -4,14 +4,22 @@ from datetime import UTC, date, datetime
 from decimal import Decimal
 
 from node.page.cash_view import CashPage, DayCash, FundCash
-from node.trade_index.cash import Sums
+from node.trade_index.cash import CashTotals
 
 DAY = date(2026, 11, 25)
 
 
 def test_a_net_of_zero_is_a_figure():
-    both = Sums(Decimal(5), Decimal(5), 2)
-    fund = FundCash("F1", "", agreed=both, open=Sums(), theirs=Sums(), instructed=Sums(), settled=Sums())
+    both = CashTotals(Decimal(5), Decimal(5), 2)
+    fund = FundCash(
+        "F1",
+        "",
+        agreed=both,
+        open=CashTotals(),
+        theirs=CashTotals(),
+        instructed=CashTotals(),
+        settled=CashTotals(),
+    )
     at = datetime(2026, 11, 20, tzinfo=UTC)
     left_out = CashPage(
         day=DAY,

@@ -10,11 +10,11 @@ from types import SimpleNamespace
 import pytest
 from scene import until
 
-from node.page import changes
-from node.page.changes import Changes
-from node.store.store import STORE_FILE, keep_setting, open_store, read_store
+from node.page import change_watcher
+from node.page.change_watcher import StoreChangeWatcher
+from node.store.store import STORE_FILE, open_store, read_store, save_setting
 
-Followed = tuple[Changes, sqlite3.Connection, list[sqlite3.Connection]]
+Followed = tuple[StoreChangeWatcher, sqlite3.Connection, list[sqlite3.Connection]]
 """What follows a store, who writes to it, and each connection that the first has opened."""
 
 
@@ -22,12 +22,16 @@ Followed = tuple[Changes, sqlite3.Connection, list[sqlite3.Connection]]
 async def followed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Followed]:
     """Nothing is told because time has passed."""
     opened = list[sqlite3.Connection]()
-    monkeypatch.setattr(changes, "read_store", lambda path: opened.append(read_store(path)) or opened[-1])
-    monkeypatch.setattr(changes, "time", SimpleNamespace(monotonic=changes.time.monotonic, time=lambda: 0))
-    monkeypatch.setattr(changes, "SETTLED_SECONDS", ())
-    monkeypatch.setattr(changes, "AGAIN_SECONDS", 0.01)
+    monkeypatch.setattr(
+        change_watcher, "read_store", lambda path: opened.append(read_store(path)) or opened[-1]
+    )
+    monkeypatch.setattr(
+        change_watcher, "time", SimpleNamespace(monotonic=change_watcher.time.monotonic, time=lambda: 0)
+    )
+    monkeypatch.setattr(change_watcher, "SETTLED_SECONDS", ())
+    monkeypatch.setattr(change_watcher, "AGAIN_SECONDS", 0.01)
     with closing(open_store(tmp_path / STORE_FILE)) as writer:
-        found = Changes(SimpleNamespace(data_folder=tmp_path))
+        found = StoreChangeWatcher(SimpleNamespace(data_folder=tmp_path))
         running = asyncio.create_task(found.run())
         await found.after(0)
         yield found, writer, opened
@@ -39,7 +43,7 @@ async def test_who_asks_later_finds_another_mark(followed: Followed):
     """Nobody waits meanwhile."""
     found, writer, _ = followed
     mark = found.mark
-    keep_setting(writer, "a", "1")
+    save_setting(writer, "a", "1")
     await until(lambda: found.mark != mark)
 
 
@@ -49,9 +53,9 @@ async def test_all_who_wait_hear_of_each_change(followed: Followed):
     for number in range(3):
         mark = found.mark
         waiting = asyncio.gather(found.after(mark), found.after(mark))
-        await asyncio.sleep(2 * changes.LOOK_SECONDS)
+        await asyncio.sleep(2 * change_watcher.LOOK_SECONDS)
         assert not waiting.done()
-        keep_setting(writer, "a", str(number))
+        save_setting(writer, "a", str(number))
         assert await waiting == [mark + 1, mark + 1]
 
 
@@ -63,5 +67,5 @@ async def test_a_store_that_could_not_be_read_is_followed_again(followed: Follow
     await until(lambda: found.mark != mark)
     await until(lambda: opened[1:])
     waiting = asyncio.create_task(found.after(found.mark))
-    keep_setting(writer, "a", "1")
+    save_setting(writer, "a", "1")
     assert await waiting > mark + 1

@@ -6,15 +6,15 @@ from contextlib import AsyncExitStack
 
 import pytest
 import pytest_asyncio
-from founding import INVESTOR, RIVAL
 from memory_ledger import MemoryLedger
+from network_setup import INVESTOR, RIVAL
 from page_browser import Browser, Page, served_page
-from page_people import let_in, person
+from page_users import let_in, person
 from page_views import sources_of
 from scene import in_folder, running
 from test_acts import asking_of
 
-from node.desk.desk import Desk
+from node.desk.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 
@@ -31,7 +31,7 @@ async def page(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Page]:
     """The investor's."""
     found = in_folder(tmp_path_factory.mktemp("details"), MemoryLedger())
     node = found.sp2
-    node.desk = Desk(node.settings, node.network)
+    node.desk = ActionDispatcher(node.settings, node.network)
     async with running(found), AsyncExitStack() as stack:
         await found.settled()
         let_in(node.folder, *PEOPLE)

@@ -5,18 +5,18 @@ from collections.abc import AsyncIterator
 
 import pytest
 import pytest_asyncio
-from founding import INVESTOR, RIVAL
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import INVESTOR, RIVAL
 from page_browser import Page, served_page
-from page_people import let_in, person
+from page_users import let_in, person
 from page_views import sources_of
 from scene import in_folder, running
 
 from adapters.links.http.call import Route
-from node.clients.reading_rights import Right
-from node.page.signing_in import SECOND_FACTOR_PATH
-from node.page.views import View
+from node.clients.permissions import Permission
+from node.page.sign_in_view import SECOND_FACTOR_PATH
+from node.page.views import PageView
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 MARK = "Toyota"  # stands on each page that shows something of the trade
@@ -49,7 +49,7 @@ def guarded(page: Page, method: str = "GET") -> list[Route]:
     return [route for route in page.site.routes() if route.path not in OPEN and route.method == method]
 
 
-def address(route: Route | View) -> str:
+def address(route: Route | PageView) -> str:
     """Of the one trade, where the route is of one."""
     return re.sub(r"\{\w+(:[^}]*)?\}", "A1", route.path)
 
@@ -98,7 +98,7 @@ async def test_staff_of_another_institution_finds_nothing(page: Page):
     shown = await own.get("/")
     assert MARK in shown.text
     for view in page.site.views:
-        if view.path != "/changes" and view.right is not Right.NODE:
+        if view.path != "/changes" and view.right is not Permission.NODE:
             shown = await other.get(address(view))
             assert MARK not in shown.text, view.path
 

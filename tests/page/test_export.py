@@ -4,11 +4,11 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
-from page_people import cookie_of, let_in
+from page_users import cookie_of, let_in
 
-from adapters.links.http.call import Call
-from node.page.export import exported
-from node.page.guard import Guard
+from adapters.links.http.call import HttpRequest
+from node.page.access import PageAccess
+from node.page.export import csv_response
 from node.setup.page_settings import PageSettings
 
 
@@ -21,9 +21,9 @@ async def test_a_file_breaks_off_where_the_sign_in_ends(tmp_path: Path):
         sign_ins.end(cookie)
         yield [["A2"]]
 
-    guard = Guard(PageSettings(port=1), sign_ins)
-    call = Call("tanaka", headers={"Cookie": f"yakujo-1={cookie}"})
-    reply = guard.while_signed_in(exported("trades", ["Name"], rows()), call)
+    guard = PageAccess(PageSettings(port=1), sign_ins)
+    call = HttpRequest("tanaka", headers={"Cookie": f"yakujo-1={cookie}"})
+    reply = guard.while_signed_in(csv_response("trades", ["Name"], rows()), call)
     assert reply.events is not None
     sent = [await anext(reply.events), await anext(reply.events)]
     assert b"".join(sent).decode("utf-8-sig") == "Name\r\nA1\r\n"

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 from memory_ledger import MemoryLedger
-from page_people import person
-from page_views import Seen, viewing
+from page_users import person
+from page_views import PageViewer, viewing
 from scene import in_folder, running
 
 from adapters.messages import CodedText, translate
-from adapters.refused_logons import RefusedLogonError, RefusedLogons
-from node.inspection.status import Queue
+from adapters.rejected_logons import LogonRejectedError, RejectedLogonLog
+from node.inspection.status import DeliveryQueue
 from node.store.alarms import raise_alarm
 from node.store.store import STORE_FILE
 
@@ -22,7 +22,7 @@ OF_A_RELEASE = "INSERT INTO alarm (key, text, raised) VALUES ('scrub', 'the nigh
 
 
 @pytest.fixture
-async def seen(tmp_path: Path) -> AsyncIterator[Seen]:
+async def seen(tmp_path: Path) -> AsyncIterator[PageViewer]:
     """The page of a node with one alarm of this release, and one as an earlier release stored it."""
     async with running(in_folder(tmp_path, MemoryLedger())) as scene:
         text = CodedText("alarm_standing", position=1234, sp="<sp1>")
@@ -33,7 +33,7 @@ async def seen(tmp_path: Path) -> AsyncIterator[Seen]:
             yield found
 
 
-async def test_an_alarm_is_translated_and_one_without_a_code_stays_english(seen: Seen):
+async def test_an_alarm_is_translated_and_one_without_a_code_stays_english(seen: PageViewer):
     english, japanese = [await seen.text("/node", OPERATOR, language=one) for one in ("en", "ja")]
     assert "Entry 1234: &lt;sp1&gt;" in english
     assert "台帳1234番の照合結果について、&lt;sp1&gt;の申告" in japanese
@@ -44,7 +44,7 @@ async def test_an_alarm_is_translated_and_one_without_a_code_stays_english(seen:
 @pytest.mark.parametrize(("waiting", "english"), [(1, "a delivery waits for"), (3, "3 deliveries wait for")])
 def test_answers_for_a_client_that_was_removed_need_its_file_in_japanese_too(waiting: int, english: str):
     """Whoever checks a connection that nobody has set up looks in vain."""
-    remedy = Queue(client="broker", waiting=waiting, delivered=0, oldest=None, known=False).remedy
+    remedy = DeliveryQueue(client="broker", waiting=waiting, delivered=0, oldest=None, known=False).remedy
     text = CodedText("finding_undelivered", count=waiting, client="broker", minutes=25, remedy=remedy)
     assert text.startswith(english)
     japanese = translate("ja", text.code, text.parameters)
@@ -53,7 +53,7 @@ def test_answers_for_a_client_that_was_removed_need_its_file_in_japanese_too(wai
 
 
 def test_a_refused_logon_keeps_its_code():
-    refused = RefusedLogons("logon_refused")
-    refused.note("a peer", RefusedLogonError(CodedText("logon_port", port=9880)))
+    refused = RejectedLogonLog("logon_refused")
+    refused.record("a peer", LogonRejectedError(CodedText("logon_port", port=9880)))
     [logon] = refused.last()
     assert translate("ja", logon.code, logon.parameters) == "接続先のポートが違います（正しくは9880）。"

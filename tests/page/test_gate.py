@@ -11,31 +11,31 @@ from typing import NamedTuple
 
 import pytest
 import pytest_asyncio
-from founding import BROKER, INVESTOR, RIVAL, SERVED, founded
 from memory_ledger import MemoryLedger
 from messages import HEADER, block, file, report
+from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
 from page_browser import Browser, served_page
-from page_people import let_in, person
+from page_users import let_in, person
 from page_views import sources_of
 from scene import Node, Scene, in_folder, running, until
 from test_acts import asking_of
 from test_sheets import pressed, previewed
 
-from adapters.links.http.call import Call
+from adapters.links.http.call import HttpRequest
 from canonical.message import Cancellation
 from canonical.submission import SUBMISSION
-from node.acts.offered import offered
-from node.api.acts import Acting
-from node.api.questions import Questions
-from node.api.trades import trade_shown
-from node.casework.deed import Did, deeds
-from node.clients.staff import staff_name, written
-from node.desk import approving
-from node.desk.desk import Desk
-from node.desk.topic import Told
-from node.inspection.view import View
+from node.acts.available_actions import find_available_actions
+from node.api.actions import ActionEndpoints
+from node.api.query_runner import QueryRunner
+from node.api.trades import load_trade_details
+from node.casework.user_action import UserActionKind, iter_user_actions
+from node.clients.staff import encode_staff_messages, staff_name
+from node.desk import approvals
+from node.desk.dispatcher import ActionDispatcher
+from node.desk.protocol import ActionStatus
+from node.inspection.store_reader import StoreReader
 from node.register.ledger_time import machine_clock
-from node.replica.assembly import today_by
+from node.replica.assembly import make_business_date_clock
 from node.setup.page_settings import Act, ApprovalSettings, PageSettings
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
@@ -81,7 +81,7 @@ class Firm(NamedTuple):
     browser: Browser
 
     @property
-    def desk(self) -> Desk:
+    def desk(self) -> ActionDispatcher:
         """The node's desk."""
         assert self.node.desk is not None
         return self.node.desk
@@ -90,7 +90,7 @@ class Firm(NamedTuple):
         """Ask for a second person for these actions, from the threshold on."""
         rule = ApprovalSettings(institution=self.lei, acts=tuple(map(Act, acts)), above=THRESHOLD)
         page = PageSettings(port=1, approvals=(rule,))
-        self.desk.take_over(self.node.settings.model_copy(update={"page": page}))
+        self.desk.apply_settings(self.node.settings.model_copy(update={"page": page}))
 
     def count_sent(self) -> int:
         """Count what the firm's people have sent."""
@@ -99,12 +99,16 @@ class Firm(NamedTuple):
     def last_proposal(self) -> str:
         """Return the id of the latest proposal."""
         with closing(self.node.reading()) as connection:
-            return [one.deed.id for one in deeds(connection, self.lei) if one.deed.did is Did.PROPOSED][-1]
+            return [
+                one.deed.id
+                for one in iter_user_actions(connection, self.lei)
+                if one.deed.did is UserActionKind.PROPOSED
+            ][-1]
 
-    async def approve(self, name: str = "suzuki") -> Told:
+    async def approve(self, name: str = "suzuki") -> ActionStatus:
         """Approve the latest proposal."""
         what = {"proposal": self.last_proposal(), "approves": "Y"}
-        return (await self.desk.do(person(name, self.lei, "approve"), "answer", what)).told
+        return (await self.desk.handle_as(person(name, self.lei, "approve"), "answer", what)).told
 
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
@@ -112,8 +116,8 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     found = in_folder(tmp_path_factory.mktemp("gate"), MemoryLedger())
     for node in found.nodes.values():
         node.network = founded(SERVED, "matching/3")
-        node.desk = Desk(node.settings, node.network)
-        node.today = today_by(node.network, machine_clock)()
+        node.desk = ActionDispatcher(node.settings, node.network)
+        node.today = make_business_date_clock(node.network, machine_clock)()
     async with running(found):
         yield found
 
@@ -158,9 +162,9 @@ def change_request(scene: Scene, number: int, kind: str, before: str, after: str
     said = SUBMISSION.validate_json(scene.sp1.rows(query, f"B{number}")[0][0]).messages
     if kind == "cancel":
         sides = {"broker": said[0].broker, "investor": said[0].investor}
-        return written((Cancellation(reference=f"C{number}", cancels=f"B{number}", **sides),))
+        return encode_staff_messages((Cancellation(reference=f"C{number}", cancels=f"B{number}", **sides),))
     names = {"reference": f"C{number}", "replaces": f"B{number}"}
-    text = written(tuple(one.model_copy(update=names) for one in said)).decode()
+    text = encode_staff_messages(tuple(one.model_copy(update=names) for one in said)).decode()
     for rest in (0, 56_915_691):  # the commission, and the net amount
         text = text.replace(f'"{int(before) + rest}"', f'"{int(after) + rest}"')
     return text.encode()
@@ -173,11 +177,11 @@ async def send(firm: Firm, kind: str, way: str, number: int, commission: str) ->
         return {"proposed": True, "done": False}[told]
     rights = person("tanaka", firm.lei, "act").rights
     with closing(firm.node.reading()) as connection:
-        view = View(firm.node.settings, firm.node.network, connection)
-        shown = trade_shown(view, rights, f"A{number}" if kind == "confirm" else f"B{number}")
+        view = StoreReader(firm.node.settings, firm.node.network, connection)
+        shown = load_trade_details(view, rights, f"A{number}" if kind == "confirm" else f"B{number}")
         assert shown is not None
         trade = shown.trade.trade
-        now = offered(view, rights, trade)
+        now = find_available_actions(view, rights, trade)
     assert now.standing is not None
     if way in FIGURES:
         text = (await firm.browser.get(f"/trades/{trade}")).text
@@ -198,9 +202,9 @@ async def send(firm: Firm, kind: str, way: str, number: int, commission: str) ->
 
 
 async def send_by_api(firm: Firm, trade: str, wanted: dict[str, object]) -> bool:
-    with Questions(firm.node.settings, firm.node.network, 1, 30.0) as questions:
-        _, posted = Acting(questions, firm.desk, 30.0).served()
-        call = Call("system", {"name": trade}, body=json.dumps(wanted).encode())
+    with QueryRunner(firm.node.settings, firm.node.network, 1, 30.0) as questions:
+        _, posted = ActionEndpoints(questions, firm.desk, 30.0).endpoints()
+        call = HttpRequest("system", {"name": trade}, body=json.dumps(wanted).encode())
         reply = await posted.handler(call, person("system", firm.lei).rights)
     return json.loads(reply.body)["waits"]
 
@@ -235,7 +239,7 @@ async def test_every_way_to_send_every_action(
     await scene.settled()
     if waits:
         assert firm.count_sent() == sent
-        assert await firm.approve() is Told.DONE
+        assert await firm.approve() is ActionStatus.DONE
         await scene.settled()
     assert firm.count_sent() == sent + 1
 
@@ -285,9 +289,9 @@ async def test_an_approval_is_carried_out_once_when_a_slow_ledger_has_it(
 ):
     firm = firms[INVESTOR]
     number, sent = await propose(scene, firm, way), firm.count_sent()
-    monkeypatch.setattr(approving, "ON_LEDGER_SECONDS", 0.05)
+    monkeypatch.setattr(approvals, "ON_LEDGER_SECONDS", 0.05)
     firm.node.ledger.available = False
-    assert [await firm.approve() for _ in range(2)] == [Told.LATER] * 2
+    assert [await firm.approve() for _ in range(2)] == [ActionStatus.LATER] * 2
     assert firm.count_sent() == sent
     if restarts:
         await firm.node.stop()
@@ -304,16 +308,16 @@ async def test_a_late_approval_lapses_where_the_trade_has_changed_meanwhile(
 ):
     firm = firms[INVESTOR]
     number, sent = await propose(scene, firm), firm.count_sent()
-    monkeypatch.setattr(approving, "ON_LEDGER_SECONDS", 0.05)
+    monkeypatch.setattr(approvals, "ON_LEDGER_SECONDS", 0.05)
     firm.node.ledger.available = False
-    assert await firm.approve() is Told.LATER
+    assert await firm.approve() is ActionStatus.LATER
     rows = HEADER + block(f"R{number}", order=f"T{number}", commission=THIRD)
     rows = rows.replace("処理区分,", "処理区分,元参照番号,").replace("新規,", f"訂正,A{number},")
     await firm.node.arrives("investor", rows.encode("cp932"))
     await until(lambda: not firm.node.rows("SELECT 1 FROM raw WHERE state = 'stored'"))
     await finish(scene, firm)
     monkeypatch.undo()
-    assert await firm.approve() is Told.CHANGED
+    assert await firm.approve() is ActionStatus.CHANGED
     assert firm.count_sent() == sent
 
 
@@ -331,21 +335,23 @@ async def test_nobody_waits_while_a_firm_waits_for_the_ledger(
 ):
     firm = firms[INVESTOR]
     await propose(scene, firm)
-    monkeypatch.setattr(approving, "ON_LEDGER_SECONDS", 600)
+    monkeypatch.setattr(approvals, "ON_LEDGER_SECONDS", 600)
     firm.node.ledger.available = False
     approval = asyncio.create_task(firm.approve())
     await until(lambda: bool(firm.desk._tools.completions))
     for lei in (RIVAL, INVESTOR):
-        answer = await firm.desk.do(person("mori", lei, "act"), "act", {"trade": "none", "offer": "none"})
-        assert answer.told is Told.CHANGED
+        answer = await firm.desk.handle_as(
+            person("mori", lei, "act"), "act", {"trade": "none", "offer": "none"}
+        )
+        assert answer.told is ActionStatus.CHANGED
     assert not approval.done()
     await finish(scene, firm)
-    assert await approval is Told.DONE
+    assert await approval is ActionStatus.DONE
 
 
 async def test_nobody_approves_an_own_proposal_under_another_spelling(scene: Scene, firms: dict[str, Firm]):
     await propose(scene, firms[INVESTOR])
-    assert await firms[INVESTOR].approve(name=" ＴＡＮＡＫＡ") is Told.FORBIDDEN
+    assert await firms[INVESTOR].approve(name=" ＴＡＮＡＫＡ") is ActionStatus.FORBIDDEN
 
 
 @pytest.mark.parametrize(

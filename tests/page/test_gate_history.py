@@ -3,10 +3,10 @@
 from contextlib import closing
 
 import pytest
-from founding import BROKER, INVESTOR
 from messages import HEADER, block, file, report
+from network_setup import BROKER, INVESTOR
 from page_browser import served_page
-from page_people import person
+from page_users import person
 from page_views import sources_of
 from scene import Scene, until
 from test_gate import (  # noqa: F401 - two are fixtures
@@ -23,12 +23,12 @@ from test_gate import (  # noqa: F401 - two are fixtures
 )
 from test_sheets import pressed, previewed
 
-from node.desk import approving
-from node.desk.lapsed import list_lapses
-from node.desk.topic import Told
-from node.inspection.view import View
-from node.page.approvals_view import lapses_of
-from node.page.views import Reader
+from node.desk import approvals
+from node.desk.lapses import list_lapses
+from node.desk.protocol import ActionStatus
+from node.inspection.store_reader import StoreReader
+from node.page.approvals_view import list_lapse_notices
+from node.page.views import Viewer
 from node.setup.page_settings import ApprovalSettings, PageSettings
 
 # ruff: noqa: F811 - tests name the imported fixtures
@@ -50,7 +50,7 @@ async def upload(firm: Firm, *lines: str) -> str:
 
 async def approve(scene: Scene, firm: Firm) -> None:
     """Approve, so that no unmatched message is left to pair with those of a later test."""
-    assert await firm.approve() is Told.DONE
+    assert await firm.approve() is ActionStatus.DONE
     await scene.settled()
 
 
@@ -129,10 +129,10 @@ async def test_a_second_row_that_takes_over_when_the_first_is_cancelled(
 
 def lapsed_for(firm: Firm, name: str) -> list[str]:
     """List the proposals that Today shows to a person as lapsed."""
-    reader = Reader(person=person(name, firm.lei, "act", "approve"), token="", language="en")
+    reader = Viewer(person=person(name, firm.lei, "act", "approve"), token="", language="en")
     with closing(firm.node.reading()) as connection:
-        view = View(firm.node.settings, firm.node.network, connection)
-        return [one.id for one in lapses_of(view, reader, firm.node.today)]
+        view = StoreReader(firm.node.settings, firm.node.network, connection)
+        return [one.id for one in list_lapse_notices(view, reader, firm.node.today)]
 
 
 async def today_of_proposer(firm: Firm) -> str:
@@ -149,7 +149,7 @@ async def today_of_proposer(firm: Firm) -> str:
 def lapsed_elsewhere(firm: Firm) -> list[str]:
     """List the lapsed proposals as another SP with the same ledger finds them."""
     with closing(firm.node.reading()) as connection:
-        view = View(firm.node.settings.model_copy(update={"sp": "sp3"}), firm.node.network, connection)
+        view = StoreReader(firm.node.settings.model_copy(update={"sp": "sp3"}), firm.node.network, connection)
         return [one.proposal.id for one in list_lapses(view, firm.lei)]
 
 
@@ -165,13 +165,13 @@ async def test_proposer_and_approver_see_a_lapsed_approval(
 
     number, sent = await propose(scene, firm, way), firm.count_sent()
     proposal = firm.last_proposal()
-    monkeypatch.setattr(approving, "ON_LEDGER_SECONDS", 0.05)
+    monkeypatch.setattr(approvals, "ON_LEDGER_SECONDS", 0.05)
     firm.node.ledger.available = False
     await firm.node.arrives(
         "investor", (NAMING + rows("訂正", f"R{number}", number, "50000001")).encode("cp932")
     )
     await until(lambda: not firm.node.rows("SELECT 1 FROM raw WHERE state = 'stored'"))
-    assert await firm.approve() is Told.LATER
+    assert await firm.approve() is ActionStatus.LATER
     await finish(scene, firm)
     assert firm.count_sent() == sent
     assert [proposal in lapsed_for(firm, name) for name in ("tanaka", "suzuki", "mori")] == [

@@ -10,17 +10,17 @@ from zoneinfo import ZoneInfo
 import pytest
 import pytest_asyncio
 from chromium import barriers, chromium, signed_in
-from founding import INVESTOR
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from native_words import broker_cancellation
+from native_messages import broker_cancellation
+from network_setup import INVESTOR
 from page_browser import Page, served_page
-from page_people import let_in, person
+from page_users import let_in, person
 from page_views import sources_of
 from playwright.async_api import Browser, expect
 from scene import Scene, in_folder, running
 
-from node.page.guard import token_of
+from node.page.access import csrf_token
 
 pytestmark = [pytest.mark.asyncio(loop_scope="module"), pytest.mark.xdist_group("chromium")]
 
@@ -153,14 +153,14 @@ async def test_what_was_typed_outlives_the_sign_in(shown: Shown):
         async with tab.expect_popup() as opened:
             await again.press("Enter")
         other = await opened.value
-        await other.goto(f"/sign-in/{shown.page.sign_ins.address_for('mori')}")
+        await other.goto(f"/sign-in/{shown.page.sign_ins.create_link('mori')}")
         await other.wait_for_url("/")
         await other.close()
         await expect(tab.locator("#state")).to_be_hidden()
         await expect(tab.locator("#note")).to_have_value("Our rate is 0.2 %: please check yours.")
         sending = tab.locator("form", has=tab.locator("#note")).locator("input[name=token]")
         cookies = {one["name"]: one["value"] for one in await tab.context.cookies()}
-        await expect(sending).to_have_value(token_of(cookies[f"yakujo-{shown.page.port}"]))
+        await expect(sending).to_have_value(csrf_token(cookies[f"yakujo-{shown.page.port}"]))
 
 
 async def test_figures_that_are_being_typed_stay_whatever_the_other_side_does(shown: Shown):

@@ -9,24 +9,24 @@ from itertools import count
 
 import pytest
 import pytest_asyncio
-from casework import deed, did, heard
-from founding import BROKER, INVESTOR, RIVAL
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, RIVAL
 from page_browser import Browser, Page, served_page
-from page_people import let_in, person
+from page_users import let_in, person
 from page_views import AT, sources_of
 from scene import Scene, in_folder, running
 from test_acts import asking_of
+from trade_notes import deed, did, heard
 
-from node.commands.page import table_of
-from node.desk.desk import Desk
-from node.inspection.people_acts import acts_of
+from node.commands.page import format_user_actions
+from node.desk.dispatcher import ActionDispatcher
+from node.inspection.store_reader import StoreReader
 from node.inspection.trade_trace import trace
-from node.inspection.view import View
+from node.inspection.user_activity import list_user_activity
 from node.page import today_view
 from node.register.ledger_time import machine_clock
-from node.replica.assembly import today_by
+from node.replica.assembly import make_business_date_clock
 from node.store.store import STORE_FILE, read_store
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
@@ -45,8 +45,8 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     """Trades that differ in the commission of F1."""
     found = in_folder(tmp_path_factory.mktemp("notes"), MemoryLedger())
     for node in found.nodes.values():
-        node.desk = Desk(node.settings, node.network)
-        node.today = today_by(node.network, machine_clock)()
+        node.desk = ActionDispatcher(node.settings, node.network)
+        node.today = make_business_date_clock(node.network, machine_clock)()
     async with running(found):
         for number in range(3):
             await found.sp1.arrives("broker", report(f"B{number}", order=f"T{number}"))
@@ -185,13 +185,13 @@ async def test_an_auditor_reads_who_has_done_what(scene: Scene, pages: dict[str,
     did(scene.sp2, deed(trade="T", act="accept"))
     await scene.settled()
     with closing(read_store(scene.sp2.folder / STORE_FILE)) as connection:
-        view = View(scene.sp2.settings, scene.sp2.network, connection)
+        view = StoreReader(scene.sp2.settings, scene.sp2.network, connection)
         (said, *_) = [one for one in trace(view, "A0").people if one.text.startswith("=")]
         assert (said.full_name, said.did) == ("Tanaka", "note")
         today = scene.sp2.today
-        found = acts_of(view, INVESTOR, today, today)
+        found = list_user_activity(view, INVESTOR, today, today)
         assert {(one.person, one.act) for one in found} >= {("tanaka", "accept"), ("", "")}
-        assert acts_of(view, INVESTOR, today + timedelta(days=1), today + timedelta(days=1)) == ()
-        assert {one.lei for one in acts_of(view, BROKER, today, today)} <= {BROKER}
-        line = table_of(found).decode("utf-8-sig")
+        assert list_user_activity(view, INVESTOR, today + timedelta(days=1), today + timedelta(days=1)) == ()
+        assert {one.lei for one in list_user_activity(view, BROKER, today, today)} <= {BROKER}
+        line = format_user_actions(found).decode("utf-8-sig")
         assert '"=""=HYPERLINK(""""http://x"""")"""' in line

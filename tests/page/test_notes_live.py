@@ -5,18 +5,18 @@ from pathlib import Path
 
 import pytest
 from chromium import chromium, signed_in
-from founding import BROKER, INVESTOR
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR
 from page_browser import served_page
-from page_people import let_in, person
+from page_users import let_in, person
 from page_views import sources_of
 from playwright.async_api import expect
 from scene import in_folder, running
 from test_acts import asking_of
 
-from node.desk.desk import Desk
-from node.desk.topic import Asked, Told
+from node.desk.dispatcher import ActionDispatcher
+from node.desk.protocol import ActionRequest, ActionStatus
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.xdist_group("chromium")]
 
@@ -24,7 +24,9 @@ pytestmark = [pytest.mark.asyncio, pytest.mark.xdist_group("chromium")]
 async def test_who_was_reminded_and_answers_can_be_reminded_again(tmp_path: Path):
     scene = in_folder(tmp_path, MemoryLedger())
     broker, investor = scene.sp1, scene.sp2
-    broker.desk, investor.desk = (Desk(node.settings, node.network) for node in (broker, investor))
+    broker.desk, investor.desk = (
+        ActionDispatcher(node.settings, node.network) for node in (broker, investor)
+    )
     async with chromium() as browser, running(scene):
         await broker.arrives("broker", report("B1", order="T1"))
         await investor.arrives("investor", file(block("A1", order="T1", commission="50000")))
@@ -45,8 +47,8 @@ async def test_who_was_reminded_and_answers_can_be_reminded_again(tmp_path: Path
             await scene.settled()
             [(last,)] = broker.rows("SELECT id FROM word")
             what = {"trade": trade, "saying": "note", "text": "We look into it", "after": last}
-            told = await broker.desk.answer(Asked(number=1, person="sato", about="word", what=what))
-            assert told.told is Told.DONE
+            told = await broker.desk.answer(ActionRequest(number=1, person="sato", about="word", what=what))
+            assert told.told is ActionStatus.DONE
             await expect(tab.locator("#notes")).to_contain_text("We look into it")
             await expect(remind).to_have_count(1)
             looking.cancel()

@@ -8,21 +8,21 @@ from typing import Any
 
 import pytest
 import pytest_asyncio
-from founding import INVESTOR, client, network
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from page_people import person
-from page_views import Seen, viewing
+from network_setup import INVESTOR, client, network
+from page_users import person
+from page_views import PageViewer, viewing
 from running_node import Daemon, free_ports, yakujo
 from scene import in_folder, running
 
 from canonical.problems import Problem, Rule
 from node.clients.client import Client
-from node.clients.reading_rights import PageRole, Staff, rights_of
-from node.inspection.view import reading
-from node.page.operator_view import RefusedLine, node_page
-from node.people.person import Person
-from node.setup.settings import load_readable
+from node.clients.permissions import PageRole, StaffMember, get_access_rights
+from node.inspection.store_reader import open_reader
+from node.page.operator_view import RejectionLine, build_node_page
+from node.people.user import User
+from node.setup.settings import load_valid_settings
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 
@@ -31,7 +31,7 @@ OPERATOR = person("operator", "", "operate")
 
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
-async def seen(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Seen]:
+async def seen(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[PageViewer]:
     """A1 is refused, as its commission has decimals; A2 is taken."""
     folder: Path = tmp_path_factory.mktemp("page")
     async with running(in_folder(folder, MemoryLedger())) as scene:
@@ -46,7 +46,7 @@ async def seen(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Seen]:
 
 
 @pytest.mark.parametrize("path", ["/node", "/node/refused", "/node/refused?client=investor&find=wrong"])
-async def test_an_operator_sees_what_was_refused_and_no_figure(seen: Seen, path: str):
+async def test_an_operator_sees_what_was_refused_and_no_figure(seen: PageViewer, path: str):
     html = await seen.text(path, OPERATOR)
     assert "wrong.csv" in html
     assert "too many decimals" in html
@@ -54,19 +54,19 @@ async def test_an_operator_sees_what_was_refused_and_no_figure(seen: Seen, path:
     assert "A2" not in html
 
 
-async def test_figures_are_shown_where_the_institution_gives_leave(seen: Seen):
-    rights = rights_of(Staff(frozenset({PageRole.OPERATE}), shown=frozenset({INVESTOR})))
-    trusted = Person(name="mori", full_name="Mori", rights=rights, roles=frozenset({PageRole.OPERATE}))
+async def test_figures_are_shown_where_the_institution_gives_leave(seen: PageViewer):
+    rights = get_access_rights(StaffMember(frozenset({PageRole.OPERATE}), shown=frozenset({INVESTOR})))
+    trusted = User(name="mori", full_name="Mori", rights=rights, roles=frozenset({PageRole.OPERATE}))
     assert WRONG in await seen.text("/node/refused", trusted)
 
 
-async def test_each_client_and_member_is_there(seen: Seen):
+async def test_each_client_and_member_is_there(seen: PageViewer):
     html = await seen.text("/node", OPERATOR, "ja")
     for name in ("Investor", "Rival", "sp1", "sp2", "sp3"):
         assert f">{name}<" in html.replace("</bdi>", "<").replace(" <span", "<")
 
 
-async def test_each_view_is_for_those_who_have_its_right(seen: Seen):
+async def test_each_view_is_for_those_who_have_its_right(seen: PageViewer):
     held = client("fix", reads={}, drop_copy="agreed", funds=("F1",), result="AU")
     readers = {
         "staff": person(),
@@ -85,7 +85,7 @@ async def test_a_fault_in_many_lines_is_told_once():
     wrong = [Problem(field="price", rule=Rule.MALFORMED, text=f"was {n}", line=n) for n in (2, 3, 4, 9)]
     other = Problem(field="file", rule=Rule.EMPTY, text="empty")
     at = datetime(2026, 11, 20, tzinfo=UTC)
-    line = RefusedLine(at, "a", "A1", "a.csv", (*wrong, other), has_leave=False)
+    line = RejectionLine(at, "a", "A1", "a.csv", (*wrong, other), has_leave=False)
     assert [(one.field, one.lines) for one in line.told] == [("price", "2-4, 9"), ("file", "")]
     assert len(replace(line, has_leave=True).told) == 5, "each has its own text"
 
@@ -95,11 +95,11 @@ async def test_a_clients_file_that_is_wrong_says_what_is_wrong_with_it(tmp_path:
     folder = tmp_path / "node"
     assert yakujo("init", folder, "--port", str(free_ports(3))).returncode == 0
     no_index: Any = None  # the node's own state needs none
-    settings, _ = load_readable(folder / "node.toml")
+    settings, _ = load_valid_settings(folder / "node.toml")
     with Daemon(folder):
         with (folder / "clients" / "manager-cp932.toml").open("a") as file:
             file.write('colour = "red"\n')
-        with reading(settings) as store:
-            found = node_page(datetime.now(UTC), store, no_index).status.findings
+        with open_reader(settings) as store:
+            found = build_node_page(datetime.now(UTC), store, no_index).status.findings
     assert any("there is no colour here" in text for text in found)
     assert not any("differ from those in effect" in text for text in found)

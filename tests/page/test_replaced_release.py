@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 from page_browser import served_page
-from page_people import let_in
+from page_users import let_in
 
 from node.page import showing
 
@@ -16,7 +16,7 @@ def release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     """The folder of a release that can go."""
     folder = tmp_path / "release"
     shutil.copytree(showing._FOLDER / "templates", folder / "templates")
-    kept = showing._environment, showing.sayings
+    kept = showing._environment, showing.get_translator
     monkeypatch.setattr(showing, "_FOLDER", folder)
     for one in kept:
         one.cache_clear()

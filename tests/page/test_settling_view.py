@@ -7,12 +7,12 @@ from zoneinfo import ZoneInfo
 
 import pytest_asyncio
 from custodians import custodian_settings
-from founding import BROKER, INVESTOR, SERVED, founded
 from memory_ledger import MemoryLedger
 from messages import report
-from native_words import response, split
-from page_people import person
-from page_views import Seen, viewing
+from native_messages import response, split
+from network_setup import BROKER, INVESTOR, SERVED, founded
+from page_users import person
+from page_views import PageViewer, viewing
 from rich.console import Console
 from scene import Scene, in_folder, running
 from test_instructing import status
@@ -23,14 +23,14 @@ from test_trade_lists import table
 from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import SettlementSide
-from node.commands.trace_answer import print_answer
-from node.inspection.refused import refused_messages, told_of
+from node.commands.trace_summary import print_trace_summary
+from node.inspection.rejections import list_rejected_messages, read_rejection_texts
 from node.inspection.trade_trace import trace
-from node.monitoring.custodian_answers import HOURS_TOLD, answers_in_vain
-from node.overview.today import Acts
-from node.overview.unknown_answers import unknown_answers
-from node.page.today_view import sections_of
-from node.register.ledger_time import moment
+from node.monitoring.custodian_answers import HOURS_TOLD, check_custodian_answers
+from node.overview.models import Acts
+from node.overview.unknown_answers import list_unknown_answers
+from node.page.today_view import build_sections
+from node.register.ledger_time import from_microseconds
 
 CASH = "/cash.csv?day=2026-11-25"
 
@@ -69,7 +69,7 @@ def confirmation(about: str, quantity: int, amount: int, account: str = "F1") ->
     return "\r\n".join(lines).encode()
 
 
-async def cash(seen: Seen) -> dict[str, list[str]]:
+async def cash(seen: PageViewer) -> dict[str, list[str]]:
     """By fund: agreed, instructed, paid."""
     rows = await table(seen, CASH, person())
     columns = ("To pay, agreed", "Of the agreed: to pay, instructed", "Paid")
@@ -111,28 +111,33 @@ async def test_an_answer_that_belongs_to_nothing_is_shown(scene: Scene):
     await scene.settled()
     [(at,)] = scene.sp2.rows("SELECT at FROM refused WHERE client = 'custodian'")
     with viewed(scene.sp2) as view:
-        day = moment(at).astimezone(ZoneInfo(view.network.time_zone)).date()
-        [told] = unknown_answers(view, INVESTOR, day)
+        day = from_microseconds(at).astimezone(ZoneInfo(view.network.time_zone)).date()
+        [told] = list_unknown_answers(view, INVESTOR, day)
         assert (
             told.title.en
             == "custodian answers about YNOBODYSNUMBER00, which is not one of your instructions."
         )
-        assert list(unknown_answers(view, BROKER, day)) == []
+        assert list(list_unknown_answers(view, BROKER, day)) == []
         line = next(
-            iter(sections_of(day_of(scene.sp2, INVESTOR).model_copy(update={"settlement": (told,)}), ""))
+            iter(build_sections(day_of(scene.sp2, INVESTOR).model_copy(update={"settlement": (told,)}), ""))
         )
         assert line.lines[0].cause is told
 
-        [refused] = refused_messages(view, "custodian", None, 1)
+        [refused] = list_rejected_messages(view, "custodian", None, 1)
         assert not refused.answered
         found = trace(view, "YNOBODYSNUMBER00")
         with console.capture() as shown:
-            print_answer(console, found, told_of(view, [said.source for said in found.messages]))
+            print_trace_summary(
+                console, found, read_rejection_texts(view, [said.source for said in found.messages])
+            )
         assert "The client gets no answer: " in shown.get()
         hour = 3_600_000_000
-        [(about, text)] = answers_in_vain(view.connection, view.settings.clients, at + hour).items()
+        [(about, text)] = check_custodian_answers(view.connection, view.settings.clients, at + hour).items()
         assert (about, "NOBODY" in text) == ("custodian answer/custodian", False)
-        assert answers_in_vain(view.connection, view.settings.clients, at + (HOURS_TOLD + 1) * hour) == {}
+        assert (
+            check_custodian_answers(view.connection, view.settings.clients, at + (HOURS_TOLD + 1) * hour)
+            == {}
+        )
 
 
 async def test_both_sides_read_what_would_fail_and_who_corrects_it(tmp_path: Path):

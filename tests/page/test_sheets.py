@@ -10,11 +10,11 @@ import pytest
 import pytest_asyncio
 from chromium import barriers, chromium
 from chromium import signed_in as signed_in_to
-from founding import BROKER, INVESTOR, RIVAL, SERVED, founded
 from memory_ledger import MemoryLedger
 from messages import HEADER, block, report
+from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
 from page_browser import Browser, Page, served_page
-from page_people import let_in, person
+from page_users import let_in, person
 from page_views import sources_of
 from playwright.async_api import expect
 from scene import Scene, in_folder, running
@@ -25,10 +25,10 @@ from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import StandingDetail
 from canonical.submission import SUBMISSION
 from canonical.trade import SettlementSide
-from node.desk.approving import resume
-from node.desk.desk import Desk
+from node.desk.approvals import resume_approvals
+from node.desk.dispatcher import ActionDispatcher
 from node.register.ledger_time import machine_clock
-from node.replica.assembly import today_by
+from node.replica.assembly import make_business_date_clock
 from node.setup.page_settings import Act, ApprovalSettings, PageSettings
 
 pytestmark = [pytest.mark.asyncio(loop_scope="module"), pytest.mark.xdist_group("chromium")]
@@ -48,8 +48,8 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     found = in_folder(tmp_path_factory.mktemp("sheets"), MemoryLedger())
     for node in found.nodes.values():
         node.network = founded(SERVED, "matching/3")
-        node.desk = Desk(node.settings, node.network)
-        node.today = today_by(node.network, machine_clock)()
+        node.desk = ActionDispatcher(node.settings, node.network)
+        node.today = make_business_date_clock(node.network, machine_clock)()
     async with running(found):
         yield found
 
@@ -333,11 +333,11 @@ def corrections_need_approval(scene: Scene) -> Iterator[None]:
     desk, settings = scene.sp2.desk, scene.sp2.settings
     assert desk is not None
     rule = ApprovalSettings(institution=INVESTOR, acts=(Act.CORRECT,))
-    desk.take_over(settings.model_copy(update={"page": PageSettings(port=1, approvals=(rule,))}))
+    desk.apply_settings(settings.model_copy(update={"page": PageSettings(port=1, approvals=(rule,))}))
     try:
         yield
     finally:
-        desk.take_over(settings)
+        desk.apply_settings(settings)
 
 
 async def sent_list(scene: Scene, browser: Browser, name: str, commission: str) -> str:
@@ -434,7 +434,7 @@ async def test_a_list_goes_out_that_was_approved_just_before_the_node_ended(
         finally:
             desk._tools = tools
     for _ in range(2):
-        await resume(tools)
+        await resume_approvals(tools)
         await scene.settled()
     assert "56,910" in (await colleague.get("/trades/A5-2")).text
     assert scene.sp2.rows("SELECT COUNT(*) FROM raw WHERE origin LIKE 'list:%:A5.csv'") == [(2,)]

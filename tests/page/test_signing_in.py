@@ -11,12 +11,12 @@ import pytest
 from cryptography.hazmat.primitives.hashes import SHA1
 from cryptography.hazmat.primitives.twofactor.totp import TOTP
 from page_browser import QUICK, served_page
-from page_people import let_in
+from page_users import let_in
 from structlog.testing import capture_logs
 
-from node.people.codes import address_of, picture_of
-from node.people.door import TRIES
-from node.people.passwords import hash_of
+from node.people.login_throttle import TRIES
+from node.people.passwords import hash_password
+from node.people.second_factor import build_provisioning_uri, render_qr_code
 
 PASSWORD, SECRET = "correct horse battery", "what the proxy knows"
 
@@ -25,7 +25,7 @@ async def test_a_one_time_address_signs_in_once(tmp_path: Path):
     """Opening it is not enough: programs that look at the addresses in a chat do not use it up."""
     sign_ins = let_in(tmp_path)
     async with served_page(tmp_path) as page:
-        secret = sign_ins.address_for("tanaka")
+        secret = sign_ins.create_link("tanaka")
         for _ in range(2):
             assert "Welcome, Tanaka" in (await page.browser().get(f"/sign-in/{secret}")).text
         browser = page.browser()
@@ -39,7 +39,7 @@ async def test_a_one_time_address_signs_in_once(tmp_path: Path):
 
 
 async def test_a_password_signs_in_and_leads_on(tmp_path: Path):
-    let_in(tmp_path, passwords={"tanaka": hash_of(PASSWORD, QUICK)})
+    let_in(tmp_path, passwords={"tanaka": hash_password(PASSWORD, QUICK)})
     async with served_page(tmp_path) as page:
         browser = page.browser()
         asked = await browser.get("/?day=2026-11-20")
@@ -57,7 +57,7 @@ async def test_a_password_signs_in_and_leads_on(tmp_path: Path):
 
 async def test_a_password_needs_a_code_where_the_persons_file_asks_for_one(tmp_path: Path):
     """The app is set up by who comes by a one-time address, and each of its codes counts once."""
-    sign_ins = let_in(tmp_path, passwords={"tanaka": hash_of(PASSWORD, QUICK)}, with_codes="tanaka")
+    sign_ins = let_in(tmp_path, passwords={"tanaka": hash_password(PASSWORD, QUICK)}, with_codes="tanaka")
     async with served_page(tmp_path) as page:
         browser, typed = page.browser(), {"name": "tanaka", "password": PASSWORD, "to": "/"}
         await browser.get("/sign-in")
@@ -65,7 +65,7 @@ async def test_a_password_needs_a_code_where_the_persons_file_asks_for_one(tmp_p
         await browser.sign_in(sign_ins, "tanaka")
         shown = await browser.get("/second-factor")
         secret = re.search(r'name="secret" value="(\w+)"', shown.text)[1]
-        assert picture_of(address_of(secret, "tanaka", "Yakujo")) in shown.text
+        assert render_qr_code(build_provisioning_uri(secret, "tanaka", "Yakujo")) in shown.text
         wrong = await browser.post("/second-factor", secret=secret, code="000")
         assert "another code" in wrong.text
         app = TOTP(b32decode(secret), 6, SHA1(), 30)  # noqa: S303 - as all apps do
@@ -81,7 +81,7 @@ async def test_a_password_needs_a_code_where_the_persons_file_asks_for_one(tmp_p
 
 async def test_a_wrong_name_is_told_like_a_wrong_password(tmp_path: Path):
     """Nobody learns who may sign in; an operator without a password is no exception."""
-    let_in(tmp_path, passwords={"tanaka": hash_of(PASSWORD, QUICK)})
+    let_in(tmp_path, passwords={"tanaka": hash_password(PASSWORD, QUICK)})
     async with served_page(tmp_path) as page:
         told = set()
         for name in ("tanaka", "nobody", "operator"):
@@ -96,7 +96,7 @@ async def test_a_wrong_name_is_told_like_a_wrong_password(tmp_path: Path):
     "to", ["//elsewhere.example", "https://elsewhere.example", "/\\elsewhere.example", "/\t/x", ""]
 )
 async def test_signing_in_leads_to_this_page_alone(tmp_path: Path, to: str):
-    let_in(tmp_path, passwords={"tanaka": hash_of(PASSWORD, QUICK)})
+    let_in(tmp_path, passwords={"tanaka": hash_password(PASSWORD, QUICK)})
     async with served_page(tmp_path) as page:
         browser = page.browser()
         await browser.get("/sign-in")
@@ -117,7 +117,7 @@ async def test_signing_out_ends_it(tmp_path: Path):
 
 async def test_strangers_lock_nobody_out(tmp_path: Path):
     """They use up their tries; the person signs in from a known browser, others from other addresses."""
-    hashes = dict.fromkeys(("tanaka", "sato"), hash_of(PASSWORD, QUICK))
+    hashes = dict.fromkeys(("tanaka", "sato"), hash_password(PASSWORD, QUICK))
     let_in(tmp_path, passwords=hashes)
     async with served_page(tmp_path) as page:
         known, stranger, other = page.browser(), page.browser(), page.browser()
@@ -133,7 +133,7 @@ async def test_strangers_lock_nobody_out(tmp_path: Path):
         assert int(closed.headers["Retry-After"]) > 0
         await known.get("/sign-in")
         assert (await known.post("/sign-in", name="tanaka", password=PASSWORD)).status == 303
-        secret = page.sign_ins.address_for("sato")  # a one-time address is always there
+        secret = page.sign_ins.create_link("sato")  # a one-time address is always there
         await other.get(f"/sign-in/{secret}")
         assert (await other.post(f"/sign-in/{secret}")).status == 303
 
@@ -292,7 +292,7 @@ async def test_the_proxys_session_does_not_renew_a_sign_in(tmp_path: Path):
 
 async def test_the_log_says_who_has_done_what(tmp_path: Path):
     """By person and without contents; what strangers type into the name may be a password."""
-    sign_ins = let_in(tmp_path, passwords={"tanaka": hash_of(PASSWORD, QUICK)})
+    sign_ins = let_in(tmp_path, passwords={"tanaka": hash_password(PASSWORD, QUICK)})
     with capture_logs() as lines:
         async with served_page(tmp_path) as page:
             browser = page.browser()

@@ -9,23 +9,23 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
-from founding import BROKER, RIVAL
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from page_people import person
-from page_views import Seen, viewing
+from network_setup import BROKER, RIVAL
+from page_users import person
+from page_views import PageViewer, viewing
 from scene import in_folder, running
 
-from node.overview.today import OpenCause, Today, Words
+from node.overview.models import OpenCause, Today, Words
 from node.page import today_view
-from node.page.today_view import WHOLE, parts_of, sections_of, sides_of
+from node.page.today_view import WHOLE, build_progress_bar, build_sections, list_counterparties
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 MARKUP = "<b>T3</b>"
 
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
-async def seen(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Seen]:
+async def seen(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[PageViewer]:
     """T1 is agreed, of T2 the commission differs, the third has one side, and a name like markup."""
     folder: Path = tmp_path_factory.mktemp("page")
     async with running(in_folder(folder, MemoryLedger())) as scene:
@@ -44,7 +44,7 @@ def words_of(text: str) -> str:
     return re.sub(r"\s+", " ", re.sub(r"<[^>]*>", "", text.partition("<main")[2]))
 
 
-async def test_today_says_what_is_open_and_who_must_act(seen: Seen):
+async def test_today_says_what_is_open_and_who_must_act(seen: PageViewer):
     shown = words_of(await seen.text("/"))
     assert "2 of 3 trades are open. 2 need you" in shown
     assert "Friday 20 November, 15:36 in Tokyo." in shown
@@ -54,7 +54,7 @@ async def test_today_says_what_is_open_and_who_must_act(seen: Seen):
     )
 
 
-async def test_the_arrows_lead_past_days_without_trades(seen: Seen):
+async def test_the_arrows_lead_past_days_without_trades(seen: PageViewer):
     for day in ("2026-11-25", "2026-11-12"):  # after the holiday on Monday 23, and before a quiet week
         assert 'href="/?day=2026-11-20" aria-label="The trade date' in await seen.text(f"/?day={day}")
     last = await seen.text("/")
@@ -62,37 +62,37 @@ async def test_the_arrows_lead_past_days_without_trades(seen: Seen):
     assert 'href="/?day=2026-11-23"' in last
 
 
-async def test_what_differs_is_marked_in_both_figures(seen: Seen):
+async def test_what_differs_is_marked_in_both_figures(seen: PageViewer):
     shown = await seen.text("/")
     assert '5<span class="d">0,00</span>0' in shown
     assert '5<span class="d">6,91</span>0' in shown
 
 
-async def test_japanese_is_written_by_itself(seen: Seen):
+async def test_japanese_is_written_by_itself(seen: PageViewer):
     shown = await seen.text("/", language="ja")
     assert '<html lang="ja">' in shown
     assert "3件のうち2件が照合未了です。" in words_of(shown)
     assert "2026/11/20（金） 15:36現在（東京）" in words_of(shown)
 
 
-async def test_what_others_write_is_text(seen: Seen):
+async def test_what_others_write_is_text(seen: PageViewer):
     shown = await seen.text("/")
     assert MARKUP not in shown
     assert "&lt;b&gt;T3&lt;/b&gt;" in shown
 
 
-async def test_a_day_without_trades_says_so(seen: Seen):
+async def test_a_day_without_trades_says_so(seen: PageViewer):
     assert "There were no trades on this day." in words_of(await seen.text("/?day=2026-11-19"))
     assert "There are no trades yet." in words_of(await seen.text("/?day=2026-11-23"))
 
 
-async def test_who_has_the_latest_gets_nothing_again(seen: Seen):
+async def test_who_has_the_latest_gets_nothing_again(seen: PageViewer):
     first = await seen.reply("/")
     again = await seen.reply("/", **{"If-None-Match": first.headers["ETag"]})
     assert (again.status, again.body) == (304, b"")
 
 
-async def test_how_a_trade_has_ended_is_told_to_its_sides(seen: Seen):
+async def test_how_a_trade_has_ended_is_told_to_its_sides(seen: PageViewer):
     trades = set(re.findall(r'href="/trades/([0-9a-f]{16})"', await seen.text("/trades")))
     asked = f"/ended?trades={','.join(trades)}"
     assert list(json.loads((await seen.reply(asked)).body).values()) == ["agreed"]
@@ -103,14 +103,16 @@ async def test_the_bar_has_room_for_few_of_many():
     day = datetime(2026, 11, 20, tzinfo=UTC)
     counts = {"trades": 100_001, "agreed": 100_000, "open": 1, "needs_you": 1, "waits": 0, "one_sided": 1}
     nothing = {"institution": "", "institution_lei": "529900T8BM49AURSDO55", "deadline": None, "causes": ()}
-    parts = list(parts_of(Today(day=day.date(), at=day, headline=Words(en="", ja=""), **counts, **nothing)))
+    parts = list(
+        build_progress_bar(Today(day=day.date(), at=day, headline=Words(en="", ja=""), **counts, **nothing))
+    )
     assert [part.name for part in parts] == ["agreed", "one_sided"]
     assert all(part.width >= 10 for part in parts)
     assert parts[-1].begins + parts[-1].width == pytest.approx(WHOLE, abs=2)
 
 
 @pytest.mark.parametrize("path", ["/", "/trades", "/cash?day=2026-11-25", "trade"])
-async def test_japanese_days_are_written_in_one_way(seen: Seen, path: str):
+async def test_japanese_days_are_written_in_one_way(seen: PageViewer, path: str):
     if path == "trade":
         [path, *_] = re.findall(r'href="(/trades/\w+)"', await seen.text("/"))
     shown = words_of(await seen.text(path, language="ja"))
@@ -165,7 +167,7 @@ def day_with(*counts: int, rows: int = 4, amounts: Mapping[int, str] | None = No
 
 
 async def test_a_day_with_dozens_of_causes_can_be_overlooked():
-    (section,) = sections_of(day_with(*[9] * 20, 1), "", every="need_you")
+    (section,) = build_sections(day_with(*[9] * 20, 1), "", every="need_you")
     assert [len(line.rows) for line in section.lines] == [3] * 5 + [0] * 15 + [1]
     assert {line.count for line in section.lines[:-1]} == {9}, "each says how many there are"
 
@@ -173,22 +175,22 @@ async def test_a_day_with_dozens_of_causes_can_be_overlooked():
 async def test_a_day_with_many_causes_shows_the_most_pressing_and_says_what_is_left_out():
     """The first ones, and those with the most money. Whoever wants all gets them from there."""
     day = day_with(*[2] * 40, *[1] * 47, amounts={60: "9000000", 86: "350.5"})
-    (section,) = sections_of(day, "")
+    (section,) = build_sections(day, "")
     shown = [line.cause.key for line in section.lines]
     assert shown == [f"word-{n}" for n in (0, 1, 2, 3, 4, 5, 6, 7, 60, 86)]
     left = section.left_out
     assert left is not None
     assert (left.causes, left.trades, left.next) == (77, 32 * 2 + 45, "word-8")
     assert left.money == (("77", "JPY"),)
-    (section,) = sections_of(day, "word-50")
+    (section,) = build_sections(day, "word-50")
     assert "word-50" in [line.cause.key for line in section.lines], "all its trades were asked for"
-    (section,) = sections_of(day, "", every="need_you")
+    (section,) = build_sections(day, "", every="need_you")
     assert (len(section.lines), section.left_out, section.is_whole) == (87, None, True)
 
 
-async def test_what_is_left_out_is_one_link_away(seen: Seen, monkeypatch: pytest.MonkeyPatch):
+async def test_what_is_left_out_is_one_link_away(seen: PageViewer, monkeypatch: pytest.MonkeyPatch):
     """Without a script, too. With all trades of one cause the other causes stay."""
-    monkeypatch.setattr(today_view, "today", lambda *_, **__: day_with(9, *[1] * 29))
+    monkeypatch.setattr(today_view, "summarize_day", lambda *_, **__: day_with(9, *[1] * 29))
     short = await seen.text("/?day=2026-11-18")
     assert "20 more reasons with 20 trades, 20 yen apart Show all 30" in words_of(short)
     [path] = re.findall(r'href="([^"]*every=need_you)#word-10"', short)
@@ -202,11 +204,11 @@ async def test_what_is_left_out_is_one_link_away(seen: Seen, monkeypatch: pytest
 
 
 async def test_a_few_more_causes_are_not_left_out():
-    (section,) = sections_of(day_with(*[1] * 12), "")
+    (section,) = build_sections(day_with(*[1] * 12), "")
     assert (len(section.lines), section.left_out, section.is_whole) == (12, None, False)
 
 
-async def test_one_counterparty_is_chosen_on_the_page(seen: Seen):
+async def test_one_counterparty_is_chosen_on_the_page(seen: PageViewer):
     assert "Commission" in await seen.text(f"/?counterparty={BROKER}")
     other = words_of(await seen.text(f"/?counterparty={RIVAL}"))
     assert "Nothing is open with this counterparty. " in other
@@ -216,11 +218,11 @@ async def test_one_counterparty_is_chosen_on_the_page(seen: Seen):
 
 async def test_one_counterparty_is_shown_alone():
     day = day_with(9, 8, 2)
-    assert [(one.lei, one.trades) for one in sides_of(day)] == [(LEIS[0], 11), (LEIS[1], 8)]
-    (section,) = sections_of(day, "", counterparty=LEIS[1])
+    assert [(one.lei, one.trades) for one in list_counterparties(day)] == [(LEIS[0], 11), (LEIS[1], 8)]
+    (section,) = build_sections(day, "", counterparty=LEIS[1])
     assert [line.cause.count for line in section.lines] == [8]
 
 
 async def test_all_rows_say_how_many_are_left_out():
-    (section,) = sections_of(day_with(1746, rows=1000), "word-0")
+    (section,) = build_sections(day_with(1746, rows=1000), "word-0")
     assert [line.left_out for line in section.lines] == [746]

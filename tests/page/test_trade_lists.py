@@ -10,11 +10,11 @@ from urllib.parse import urlencode
 
 import pytest
 import pytest_asyncio
-from founding import BROKER, RIVAL, client, network
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from page_people import person
-from page_views import Seen, viewing
+from network_setup import BROKER, RIVAL, client, network
+from page_users import person
+from page_views import PageViewer, viewing
 from scene import in_folder, running
 from structlog.testing import capture_logs
 
@@ -26,7 +26,7 @@ FORMULA = "=1+1"
 
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
-async def seen(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Seen]:
+async def seen(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[PageViewer]:
     """T1 is agreed, T2 differs in the tax; =1+1 is a reference; R1 is another manager's."""
     folder: Path = tmp_path_factory.mktemp("page")
     async with running(in_folder(folder, MemoryLedger())) as scene:
@@ -41,7 +41,7 @@ async def seen(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Seen]:
             yield found
 
 
-async def table(seen: Seen, path: str, *who: object, language: str = "en") -> list[dict[str, str]]:
+async def table(seen: PageViewer, path: str, *who: object, language: str = "en") -> list[dict[str, str]]:
     """The rows of a file."""
     reply = await seen.reply(path, *who, language)
     assert reply.events is not None
@@ -63,13 +63,13 @@ async def table(seen: Seen, path: str, *who: object, language: str = "en") -> li
         ("?amount_from=8500万&amount_to=¥86,000,000円&state=agreed", {"A1"}),
     ],
 )
-async def test_trades_are_found_by_what_people_type(seen: Seen, asked: str, found: set[str]):
+async def test_trades_are_found_by_what_people_type(seen: PageViewer, asked: str, found: set[str]):
     html = await seen.text(f"/trades{asked}")
     assert {name for name in ("A1", "A2", FORMULA, "R1") if f"<bdi>{name}</bdi></a>" in html} == found
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
-async def test_what_the_page_shows_of_a_trade_finds_it(seen: Seen, language: str):
+async def test_what_the_page_shows_of_a_trade_finds_it(seen: PageViewer, language: str):
     """People copy a cell into the search, from the page or from a spreadsheet."""
     html = await seen.text("/trades", person(), language)
     for name in ("A2", FORMULA):
@@ -90,25 +90,25 @@ async def test_what_the_page_shows_of_a_trade_finds_it(seen: Seen, language: str
 @pytest.mark.parametrize(
     "words", ["needs you", "Need you", "要対応", "貴社の対応待ち 7203", "needs you open"]
 )
-async def test_what_needs_the_reader_is_found_as_today_counts_it(seen: Seen, words: str):
+async def test_what_needs_the_reader_is_found_as_today_counts_it(seen: PageViewer, words: str):
     for who, needing in ((person(), {"A2", FORMULA}), (person(institution=BROKER), {"B2"})):
         html = await seen.text(f"/trades?{urlencode({'words': words})}", who)
         assert set(re.findall(r"<bdi>([^<]*)</bdi></a>", html)) == needing
         assert len(await table(seen, f"/trades.csv?{urlencode({'words': words})}", who)) == len(needing)
 
 
-async def test_it_says_which_word_no_trade_has(seen: Seen):
+async def test_it_says_which_word_no_trade_has(seen: PageViewer):
     html = await seen.text("/trades?words=7203+A1+%3Cb%3Etyping+R1")
     assert "No trade has &lt;b&gt;typing or R1." in html
     assert "No trades match your search." in await seen.text("/trades?words=a2+agreed")
 
 
 @pytest.mark.parametrize("asked", ["first=2026-02-30", "amount_from=many", "state=MAGR", "before=-1"])
-async def test_what_is_not_clear_is_said(seen: Seen, asked: str):
+async def test_what_is_not_clear_is_said(seen: PageViewer, asked: str):
     assert 'role="alert"' in await seen.text(f"/trades?{asked}")
 
 
-async def test_a_file_of_trades_has_plain_figures_and_keeps_texts(seen: Seen):
+async def test_a_file_of_trades_has_plain_figures_and_keeps_texts(seen: PageViewer):
     rows = await table(seen, "/trades.csv", person())
     assert [row["Your references"] for row in rows] == ["", "A2", "A1"]
     assert rows[0]["Their references"] == f'="{FORMULA}"'  # which a spreadsheet shows as the text
@@ -119,14 +119,14 @@ async def test_a_file_of_trades_has_plain_figures_and_keeps_texts(seen: Seen):
     assert (first["約定日"], first["状態"]) == ("2026-11-20", "照合済")
 
 
-async def test_the_log_has_who_has_taken_which_file(seen: Seen):
+async def test_the_log_has_who_has_taken_which_file(seen: PageViewer):
     with capture_logs() as logs:
         await table(seen, "/trades.csv", person())
     (noted,) = (line for line in logs if line["event"] == "page_exported")
     assert (noted["person"], noted["file"], noted["whole"]) == ("tanaka", "trades", True)
 
 
-async def test_cash_is_what_each_fund_pays_agreed_and_open(seen: Seen):
+async def test_cash_is_what_each_fund_pays_agreed_and_open(seen: PageViewer):
     rows = {row["Fund"]: row for row in await table(seen, "/cash.csv?day=2026-11-25", person())}
     assert rows.keys() == {"F1", "F2"}
     assert rows["F1"]["To pay, agreed"] == "56972601"
@@ -174,7 +174,7 @@ async def test_a_fund_pays_once_where_a_correction_was_sent_as_a_new_trade(tmp_p
             assert (first["May change by"], second["May change by"]) == ("-6910", "0")
 
 
-async def test_cash_leads_to_the_open_trades_behind_a_fund(seen: Seen):
+async def test_cash_leads_to_the_open_trades_behind_a_fund(seen: PageViewer):
     for who in (person(), person("sato", BROKER)):
         html = await seen.text("/cash", who)
         link, count = re.findall(r'<a href="(/trades[^"]*fund=F1[^"]*)"[^>]*>(\d+)</a>', html)[0]
@@ -186,7 +186,7 @@ async def test_cash_leads_to_the_open_trades_behind_a_fund(seen: Seen):
         assert "No trades match your search." in await seen.text(away, who)
 
 
-async def test_nobody_finds_what_is_not_theirs(seen: Seen):
+async def test_nobody_finds_what_is_not_theirs(seen: PageViewer):
     rival = person("mori", RIVAL)
     assert [row["Their references"] for row in await table(seen, "/trades.csv", rival)] == ["R1"]
     held = client("fix", reads={}, drop_copy="agreed", funds=("F1",), result="AU")
@@ -197,7 +197,7 @@ async def test_nobody_finds_what_is_not_theirs(seen: Seen):
         assert others not in html
 
 
-async def test_a_trust_bank_sees_what_is_agreed_of_its_funds(seen: Seen):
+async def test_a_trust_bank_sees_what_is_agreed_of_its_funds(seen: PageViewer):
     """Trades and their cash, from the first view on; nothing of open trades or of other funds."""
     held = client("fix", reads={}, drop_copy="agreed", funds=("F1",), result="AU")
     bank = person("ito", client=Client(held, network(), None))

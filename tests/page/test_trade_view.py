@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
-from founding import BROKER, INVESTOR, RIVAL, client, network
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from page_people import person
-from page_views import Seen, viewing
+from network_setup import BROKER, INVESTOR, RIVAL, client, network
+from page_users import person
+from page_views import PageViewer, viewing
 from scene import Scene, in_folder, running
 
 from node.clients.client import Client
@@ -43,7 +43,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
 
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
-async def seen(scene: Scene) -> AsyncIterator[Seen]:
+async def seen(scene: Scene) -> AsyncIterator[PageViewer]:
     async with viewing(scene.sp2) as found:
         yield found
 
@@ -54,7 +54,7 @@ def plain(html: str) -> str:
     return " ".join(text.split())
 
 
-async def test_the_reason_stands_before_the_figures_and_the_digit_is_marked(seen: Seen):
+async def test_the_reason_stands_before_the_figures_and_the_digit_is_marked(seen: PageViewer):
     html = await seen.text("/trades/A2")
     text = plain(html)
     assert text.index("Commission:") < text.index("Yours")
@@ -64,7 +64,7 @@ async def test_the_reason_stands_before_the_figures_and_the_digit_is_marked(seen
     assert "None of" not in text
 
 
-async def test_what_happened_has_the_readers_own_message_and_not_the_other_sides(seen: Seen):
+async def test_what_happened_has_the_readers_own_message_and_not_the_other_sides(seen: PageViewer):
     html = await seen.text("/trades/A2")
     assert "取引参照番号" in html
     assert "&lt;script&gt;" in html
@@ -80,19 +80,19 @@ async def test_the_broker_reads_the_same_from_its_side(scene: Scene):
     assert html.index('56,9<span class="d">1</span>0') < html.index('56,9<span class="d">0</span>0')
 
 
-async def test_the_trade_that_was_probably_meant_stands_beside(seen: Seen):
+async def test_the_trade_that_was_probably_meant_stands_beside(seen: PageViewer):
     text = plain(await seen.text("/trades/A3"))
     assert "Probably the same trade" in text
     assert re.search(r"order number T4 T3", text, re.IGNORECASE)
 
 
-async def test_an_agreed_trade_asks_for_nothing(seen: Seen):
+async def test_an_agreed_trade_asks_for_nothing(seen: PageViewer):
     text = plain(await seen.text("/trades/A1"))
     assert "Nobody has to act" in text
     assert "2 funds matched" in text
 
 
-async def test_what_is_not_the_readers_looks_like_what_there_is_not(seen: Seen):
+async def test_what_is_not_the_readers_looks_like_what_there_is_not(seen: PageViewer):
     rival, own = person("mori", RIVAL), person("tanaka", INVESTOR)
     theirs = await seen.reply("/trades/R1", own)
     nothing = await seen.reply("/trades/R9", own)
@@ -103,7 +103,7 @@ async def test_what_is_not_the_readers_looks_like_what_there_is_not(seen: Seen):
         assert (await seen.reply(f"/trades/{name}", rival)).status == 404
 
 
-async def test_a_third_party_sees_the_funds_that_it_holds_and_no_messages(seen: Seen):
+async def test_a_third_party_sees_the_funds_that_it_holds_and_no_messages(seen: PageViewer):
     held = client("fix", reads={}, drop_copy="agreed", funds=("F1",), result="AU")
     bank = person("ito", client=Client(held, network(), None))
     text = plain(await seen.text("/trades/B1", bank))

@@ -6,11 +6,11 @@ from pathlib import Path
 import pytest
 from running_node import free_ports, yakujo
 
-from node.network.loading import load_network
-from node.people.passwords import Cost, is_password
-from node.people.roster import Entry, roster_of
-from node.people.sign_ins import SIGN_IN_PATH, SignIns
-from node.setup.data_folder import alone
+from node.network.loader import load_network
+from node.people.passwords import ScryptCost, verify_password
+from node.people.roster import RosterEntry, build_roster
+from node.people.sessions import SIGN_IN_PATH, PageSessions
+from node.setup.data_folder import lock_data_folder
 from node.setup.settings import load_settings
 
 MANAGER = "YAKUJOTRIALFUNDS0017"
@@ -25,12 +25,12 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return made
 
 
-def takes_over(folder: Path) -> dict[str, Entry]:
+def takes_over(folder: Path) -> dict[str, RosterEntry]:
     """What the node does with people's files when it starts, and at a reload."""
     settings = load_settings(folder / "node.toml")
-    entries, faults = roster_of(settings, load_network(settings.network_file))
+    entries, faults = build_roster(settings, load_network(settings.network_file))
     assert faults == []
-    SignIns(settings.data_folder).take_over(entries)
+    PageSessions(settings.data_folder).update_roster(entries)
     return entries
 
 
@@ -39,18 +39,18 @@ def test_a_trial_signs_in_by_an_address(folder: Path):
     not_running = yakujo("page", "trial", folder)
     assert (not_running.returncode, "yakujo run" in not_running.stderr) == (2, True)
     takes_over(folder)
-    with alone(folder / "data"):
+    with lock_data_folder(folder / "data"):
         printed = yakujo("page", "trial", folder).stdout.strip()
     port = load_settings(folder / "node.toml").page.port
     origin, _, secret = printed.partition(f"{SIGN_IN_PATH}/")
     assert origin == f"http://127.0.0.1:{port}"
-    assert SignIns(folder / "data").addressed(secret).name == "trial"
+    assert PageSessions(folder / "data").find_link_user(secret).name == "trial"
 
 
 def test_a_person_is_added_invited_and_given_a_password(folder: Path, monkeypatch: pytest.MonkeyPatch):
     own = ("--full-name", "Hanako Tanaka", "--institution", MANAGER)
     assert yakujo("page", "add", "tanaka", folder, *own).returncode == 0
-    with alone(folder / "data"):
+    with lock_data_folder(folder / "data"):
         early = yakujo("page", "invite", "tanaka", folder)
         assert (early.returncode, "yakujo reload" in early.stderr) == (2, True)
         assert "after `yakujo reload`" in yakujo("page", "people", folder).stdout
@@ -58,11 +58,11 @@ def test_a_person_is_added_invited_and_given_a_password(folder: Path, monkeypatc
         assert SIGN_IN_PATH in yakujo("page", "invite", "tanaka", folder).stdout
     file = folder / "people" / "tanaka.toml"
     file.write_text(f"# from the second floor\n{file.read_text()}")
-    monkeypatch.setattr("node.commands.page.USUAL", Cost(ln=4, r=1, p=1))
+    monkeypatch.setattr("node.commands.page.DEFAULT_COST", ScryptCost(ln=4, r=1, p=1))
     for password in ("the first one", "the second one"):
         monkeypatch.setattr("typer.prompt", lambda *_, text=password, **__: text)
         assert yakujo("page", "password", "tanaka", folder).returncode == 0
-        assert is_password(password, takes_over(folder)["tanaka"].password)
+        assert verify_password(password, takes_over(folder)["tanaka"].password)
     assert file.read_text().startswith("# from the second floor\n")
     assert file.stat().st_mode & 0o077 == 0
     monkeypatch.setattr("typer.prompt", lambda *_, **__: "short")

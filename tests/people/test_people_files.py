@@ -3,13 +3,13 @@
 from pathlib import Path
 
 import pytest
-from founding import BROKER, INVESTOR, client, lei, network
+from network_setup import BROKER, INVESTOR, client, lei, network
 
 from node.clients.client import Client
-from node.clients.reading_rights import Right, Rights, rights_of
-from node.people.files import people_of
-from node.people.passwords import Cost, hash_of, is_password
-from node.people.roster import roster_of
+from node.clients.permissions import AccessRights, Permission, get_access_rights
+from node.people.files import load_user_settings
+from node.people.passwords import ScryptCost, hash_password, verify_password
+from node.people.roster import build_roster
 from node.setup.settings import NodeSettings, load_settings
 
 NODE = """
@@ -21,7 +21,7 @@ cluster_port = 14223
 monitor_port = 14224
 cluster_secret_file = "keys/cluster.secret"
 """
-READING = {Right.OWN, Right.TRADES, Right.INSTITUTION, Right.CASH}
+READING = {Permission.OWN, Permission.TRADES, Permission.INSTITUTION, Permission.CASH}
 BANK = client("investor", drop_copy="agreed", funds=["F1"], reads={}).model_copy(update={"name": "bank"})
 CLIENTS = {each.name: Client(each, network(), None) for each in (client("investor"), BANK)}
 
@@ -36,8 +36,8 @@ def settings_with(folder: Path, **people: str) -> NodeSettings:
     return load_settings(folder / "node.toml").model_copy(update={"clients": clients})
 
 
-def rights(folder: Path, text: str) -> Rights:
-    entries, faults = roster_of(settings_with(folder, tanaka=text), network())
+def rights(folder: Path, text: str) -> AccessRights:
+    entries, faults = build_roster(settings_with(folder, tanaka=text), network())
     assert faults == []
     return entries["tanaka"].person.rights
 
@@ -46,29 +46,29 @@ def rights(folder: Path, text: str) -> Rights:
     ("roles", "allowed"),
     [
         ("", READING),
-        ('roles = ["act"]', {*READING, Right.ACT}),
-        ('roles = ["approve"]', {*READING, Right.APPROVE}),
-        ('roles = ["look", "operate"]', {*READING, Right.NODE}),
-        ('roles = ["operate"]', {Right.NODE}),
+        ('roles = ["act"]', {*READING, Permission.ACT}),
+        ('roles = ["approve"]', {*READING, Permission.APPROVE}),
+        ('roles = ["look", "operate"]', {*READING, Permission.NODE}),
+        ('roles = ["operate"]', {Permission.NODE}),
     ],
 )
-def test_roles_say_what_staff_of_an_institution_may_do(tmp_path: Path, roles: str, allowed: set[Right]):
+def test_roles_say_what_staff_of_an_institution_may_do(tmp_path: Path, roles: str, allowed: set[Permission]):
     found = rights(tmp_path, f'institution = "{INVESTOR}"\n{roles}')
     assert (found.institution, found.allowed, found.hears) == (INVESTOR, allowed, None)
 
 
 def test_an_operator_belongs_to_no_institution(tmp_path: Path):
     found = rights(tmp_path, 'roles = ["operate"]')
-    assert (found.institution, found.allowed) == ("", {Right.NODE})
+    assert (found.institution, found.allowed) == ("", {Permission.NODE})
 
 
 def test_a_trust_banks_staff_reads_what_the_trust_bank_hears(tmp_path: Path):
     """It says nothing for the asset manager, whatever its roles: its client sends nothing either."""
-    assert rights(tmp_path, 'client = "bank"\nroles = ["look", "act"]') == rights_of(CLIENTS["bank"])
+    assert rights(tmp_path, 'client = "bank"\nroles = ["look", "act"]') == get_access_rights(CLIENTS["bank"])
 
 
 def test_staff_reads_as_a_client_of_the_institution(tmp_path: Path):
-    assert rights(tmp_path, 'client = "investor"') == rights_of(CLIENTS["investor"])
+    assert rights(tmp_path, 'client = "investor"') == get_access_rights(CLIENTS["investor"])
 
 
 def test_mistakes_name_the_file_and_what_to_do(tmp_path: Path):
@@ -79,7 +79,7 @@ def test_mistakes_name_the_file_and_what_to_do(tmp_path: Path):
         "open": f'institution = "{BROKER}"\npassword = "correct horse"',
         "Large": f'institution = "{BROKER}"',
     }
-    people, faults = people_of(settings_with(tmp_path, **wrong, right=f'institution = "{BROKER}"'))
+    people, faults = load_user_settings(settings_with(tmp_path, **wrong, right=f'institution = "{BROKER}"'))
     assert set(people) == {"right"}  # nobody is kept out by another's mistake
     told = {Path(line.partition(": ")[0]).stem: line for line in faults}
     assert "not both" in told["both"]
@@ -92,15 +92,15 @@ def test_mistakes_name_the_file_and_what_to_do(tmp_path: Path):
 
 def test_people_of_nobody_are_named(tmp_path: Path):
     settings = settings_with(tmp_path, tanaka='client = "gone"', sato=f'institution = "{lei("OTHER")}"')
-    entries, (sato, tanaka) = roster_of(settings, network())
+    entries, (sato, tanaka) = build_roster(settings, network())
     assert entries == {}
     assert "person sato: institution" in sato
     assert "person tanaka: client: there is no gone" in tanaka
 
 
 def test_a_hash_tells_its_password_alone():
-    kept = hash_of("correct horse", Cost(ln=4, r=1, p=1))
-    assert kept != hash_of("correct horse", Cost(ln=4, r=1, p=1))
-    assert is_password("correct horse", kept)
-    assert not is_password("correct horsf", kept)
-    assert not is_password("correct horse", "")
+    kept = hash_password("correct horse", ScryptCost(ln=4, r=1, p=1))
+    assert kept != hash_password("correct horse", ScryptCost(ln=4, r=1, p=1))
+    assert verify_password("correct horse", kept)
+    assert not verify_password("correct horsf", kept)
+    assert not verify_password("correct horse", "")

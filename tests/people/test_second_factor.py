@@ -4,23 +4,23 @@ import json
 from pathlib import Path
 
 import pytest
-from founding import BROKER, INVESTOR
-from page_people import let_in, person
+from network_setup import BROKER, INVESTOR
+from page_users import let_in, person
 
-from node.people.codes import Codes
+from node.people.second_factor import TotpStore
 
 SECRET, CODE = "GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ", "287082"  # RFC 6238, appendix B, at 59 seconds
 
 
 @pytest.fixture
-def codes(tmp_path: Path) -> Codes:
+def codes(tmp_path: Path) -> TotpStore:
     let_in(tmp_path)
-    found = Codes(tmp_path, lambda: 59)
-    assert found.keep(person("tanaka"), SECRET, CODE)
+    found = TotpStore(tmp_path, lambda: 59)
+    assert found.enrol(person("tanaka"), SECRET, CODE)
     return found
 
 
-def test_it_is_deleted_with_the_persons_file_but_not_for_a_mistake_in_it(tmp_path: Path, codes: Codes):
+def test_it_is_deleted_with_the_persons_file_but_not_for_a_mistake_in_it(tmp_path: Path, codes: TotpStore):
     sign_ins = let_in(tmp_path, person("sato", BROKER))
     sign_ins.remove_except({"sato", "tanaka"})
     assert codes.has("tanaka")
@@ -30,7 +30,7 @@ def test_it_is_deleted_with_the_persons_file_but_not_for_a_mistake_in_it(tmp_pat
 
 @pytest.mark.parametrize("is_of_earlier_release", [False, True])
 def test_it_survives_a_new_role_but_not_another_firm(
-    tmp_path: Path, codes: Codes, *, is_of_earlier_release: bool
+    tmp_path: Path, codes: TotpStore, *, is_of_earlier_release: bool
 ):
     if is_of_earlier_release:
         (tmp_path / "sign-ins/codes/tanaka.json").write_text(json.dumps({"secret": SECRET, "used": 1}))

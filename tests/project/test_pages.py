@@ -12,7 +12,7 @@ from tidy import ORDER
 
 from adapters.messages import TEXTS
 from canonical.diagnosis import english, japanese
-from node.monitoring.concerns import KINDS
+from node.monitoring.current_alarms import KINDS
 from scripts import difference_docs
 
 ROOT = Path(__file__).parent.parent.parent
@@ -111,7 +111,7 @@ def test_pictures():
 def test_the_page_of_differences_has_the_words_of_the_answers():
     """Mend it with `.venv/bin/python scripts/difference_docs.py`; it has an example of each phrase."""
     page = difference_docs.PAGE.read_text(encoding="utf-8")
-    assert page == difference_docs.page()
+    assert page == difference_docs.render_page()
     for language in (english, japanese):
         phrases = {phrase for values in language._PHRASES.values() for phrase in values.values()}
         assert [phrase for phrase in phrases if f"| {phrase} |" not in page] == []

@@ -16,24 +16,24 @@ ROOT = Path(__file__).parent.parent.parent
 TABLES = frozenset(re.findall(r"CREATE TABLE IF NOT EXISTS (\w+)", SCHEMA.read_text()))
 
 OWNERS = {
-    "node/backup/sealing_days.py": "sealed_day",
-    "node/casework/taking.py": "word deed",
-    "node/clients/refusal_log.py": "refused",
+    "node/backup/day_archiving.py": "sealed_day",
+    "node/casework/recorder.py": "word deed",
+    "node/clients/rejection_log.py": "refused",
     "node/contracts/deferral.py": "deferred",
     "node/contracts/records.py": "state",
-    "node/desk/lapsed.py": "lapsed_approval",
-    "node/history/fate.py": "submission",
+    "node/desk/lapses.py": "lapsed_approval",
+    "node/history/message_state.py": "submission",
     "node/ledger/tree.py": "tile",
     "node/publishing/outbox.py": "outbox",
-    "node/publishing/under_way.py": "flight second_flight",
-    "node/replica/acts.py": "act announced",
+    "node/publishing/unconfirmed_blocks.py": "flight second_flight",
+    "node/replica/governance.py": "act announced",
     "node/replica/checkpoints.py": "checkpoint",
     "node/sealing/day_secrets.py": "day_key chain known_key destroyed_key",
-    "node/sealing/documents.py": "document",
-    "node/sealing/own_secrets.py": "own_key",
-    "node/settlement/answers.py": "custodian_answer",
-    "node/settlement/span.py": "instructing",
-    "node/settlement/standing_details.py": "standing_change standing_detail",
+    "node/sealing/document_store.py": "document",
+    "node/sealing/institution_secrets.py": "own_key",
+    "node/settlement/custodian_responses.py": "custodian_answer",
+    "node/settlement/instructing_range.py": "instructing",
+    "node/settlement/ssi.py": "standing_change standing_detail",
     "node/store/alarms.py": "alarm",
     "node/store/archive_table.py": "archive",
     "node/store/decided_table.py": "decided attested",
@@ -42,7 +42,7 @@ OWNERS = {
     "node/store/outcome_table.py": "outcome",
     "node/store/part_table.py": "part",
     "node/store/raw_table.py": "raw",
-    "node/store/said_table.py": "said reference spoke",
+    "node/store/decrypted_table.py": "said reference spoke",
     "node/store/set_aside.py": "set_aside",
     "node/store/store.py": "setting",
 }
@@ -55,29 +55,29 @@ WRITE_ANY_TABLE = {
     "node/trials/bench/older_trades.py": "the same",
 }
 WRITE_BY_VARIABLE = {
-    "node/publishing/under_way.py": "its own two tables, which are alike",
-    "node/backup/sealing_days.py": "the tables of a sealed day's file",
-    "node/judges/recording.py": "a judge's copies of tables, in memory",
+    "node/publishing/unconfirmed_blocks.py": "its own two tables, which are alike",
+    "node/backup/day_archiving.py": "the tables of a sealed day's file",
+    "node/judges/recording_connection.py": "a judge's copies of tables, in memory",
 }
 """The modules whose statements name a table by a variable, and which tables those are."""
 
 GUARDED = ("outcome", "said", "delivery")
 READERS = {
     "node/store/outcome_table.py": "owner",
-    "node/store/said_table.py": "owner",
+    "node/store/decrypted_table.py": "owner",
     "node/store/delivery_table.py": "owner",
     "node/store/decided_table.py": "joins with its own table",
     "node/store/instruction_table.py": "the same",
     "node/store/raw_table.py": "the same",
-    "node/history/fate.py": "the same",
+    "node/history/message_state.py": "the same",
     "node/publishing/outbox.py": "the same",
-    "node/backup/sealing_days.py": "chooses the rows that move into a sealed day's file",
+    "node/backup/day_archiving.py": "chooses the rows that move into a sealed day's file",
     "node/trials/drill/*": "checks stores, also of earlier releases, independently of the code under test",
     "node/trials/demo/ledger_view.py": "the same",
     "node/trials/bench/*": "measures from the rows that a run has left",
     "node/history/trade_results.py": "the results by which a trade stands",
     "node/inspection/trades.py": "lists and counts of trades, joined with the matching state",
-    "node/trade_index/moment.py": "follows the outcomes row by row",
+    "node/trade_index/store_snapshot.py": "follows the outcomes row by row",
 }
 """The modules that may query the guarded tables, beside those that write any table."""
 

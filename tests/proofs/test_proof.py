@@ -23,14 +23,14 @@ from proof_scene import (
     some_entry,
 )
 
-from node.ledger.checkpoint import Note, cosign, encode_note, parse_checkpoint, sign_text
-from node.network.loading import load_network
-from node.proofs.check import Verdict, verify
-from node.proofs.export import with_keys
+from node.ledger.checkpoint import SignedNote, cosign, encode_note, parse_checkpoint, sign_text
+from node.network.loader import load_network
+from node.proofs.check import ProofVerdict, verify
+from node.proofs.export import attach_keys
 from node.proofs.proof import MemberKey, ProofFault, ProofInvalidError, read_proof, write_proof
 
 
-def signers(verdict: Verdict) -> list[str]:
+def signers(verdict: ProofVerdict) -> list[str]:
     return [one.sp for one in verdict.cosigners if one.counted]
 
 
@@ -204,7 +204,7 @@ def test_a_line_of_another_type_is_refused():
     """A member's plain signature says nothing of when, and is not what members agree on."""
     checkpoint, lines = parse_checkpoint(small_proof().checkpoint)
     plain = sign_text(checkpoint.text, f"{ORIGIN}/sp3", key_of("sp3"))
-    note = encode_note(Note(checkpoint.text, (*lines[:2], plain)))
+    note = encode_note(SignedNote(checkpoint.text, (*lines[:2], plain)))
     reason, text = refused(dataclasses.replace(small_proof(), checkpoint=note))
     assert (reason, "no cosignature" in text) == (ProofFault.FORM, True)
 
@@ -215,7 +215,7 @@ def test_a_time_that_no_clock_shows_is_refused(seconds: int):
     proof = small_proof("sp1", "sp2")
     checkpoint, [_, second] = parse_checkpoint(proof.checkpoint)
     late = cosign(checkpoint.text, f"{ORIGIN}/sp1", key_of("sp1"), seconds)
-    note = encode_note(Note(checkpoint.text, (late, second)))
+    note = encode_note(SignedNote(checkpoint.text, (late, second)))
     assert refused(dataclasses.replace(proof, checkpoint=note))[0] is ProofFault.SIGNATURE
 
 
@@ -225,4 +225,4 @@ def test_cosignatures_by_unknown_keys_stay_out_of_a_new_proof():
     proof = ledger.proof(13, note, 30)
     assert [key.sp for key in proof.keys] == ["sp1", "sp2"]
     assert len(parse_checkpoint(proof.checkpoint)[1]) == 2
-    assert with_keys(proof, KEYS) == proof
+    assert attach_keys(proof, KEYS) == proof

@@ -16,12 +16,12 @@ from proof_scene import (
 from node.ledger.checkpoint import SignatureKind, VerifierKey, member_key
 from node.ledger.entry import RetireEntry, encode_entry
 from node.network.act import RemoveMember
-from node.proofs.check import Verdict, verify
-from node.proofs.keys import StrangeKeyError
+from node.proofs.check import ProofVerdict, verify
+from node.proofs.keys import NonMemberKeyError
 from node.proofs.proof import ProofFault
 
 
-def signers(verdict: Verdict) -> list[str]:
+def signers(verdict: ProofVerdict) -> list[str]:
     return [one.sp for one in verdict.cosigners if one.counted]
 
 
@@ -129,5 +129,5 @@ def test_a_reader_may_know_keys_himself():
     ],
 )
 def test_keys_of_no_member_are_refused(key: VerifierKey):
-    with pytest.raises(StrangeKeyError):
+    with pytest.raises(NonMemberKeyError):
         verify(small_proof(), NETWORK, vkeys=[key])

@@ -8,34 +8,34 @@ from pathlib import Path
 
 import pytest
 from audits import confirmed
-from forging import NOTHING, act, entries, queue, say
-from founding import BROKER, keys_of, network
+from forged_blocks import NOTHING, act, entries, queue, say
 from memory_ledger import MemoryLedger
 from messages import report
+from network_setup import BROKER, keys_of, network
 from scene import PACE, Scene, in_folder, running, until
 
 from canonical.submission import Submission
 from node.contracts.attestation import Attestation
-from node.inspection.trade_trace import NotFoundError
-from node.inspection.view import View, reading
+from node.inspection.store_reader import StoreReader, open_reader
+from node.inspection.trade_trace import TraceNotFoundError
 from node.keys.keyring import KeyRing
-from node.keys.node_keys import signing_text
+from node.keys.node_keys import format_signing_key
 from node.ledger.entry import CheckpointEntry, SealedEntry
 from node.network.act import AdmitMember
 from node.network.network_file import Member
-from node.proofs.attested_places import stored_secret
+from node.proofs.attestation_lookup import stored_secret
 from node.proofs.check import verify
 from node.proofs.disclosure import (
     DisclosureInvalidError,
+    decrypt_proven_entry,
     disclose,
-    disclosed,
     read_disclosure,
-    sealed_with,
+    read_key_id,
     write_disclosure,
 )
 from node.proofs.export import NotCoveredError, prove
 from node.proofs.proof import Proof, read_proof, write_proof
-from node.proofs.subjects import subjects
+from node.proofs.subjects import find_subjects
 from node.setup.node_folder import write_toml
 from node.store.store import StoreError
 
@@ -45,10 +45,10 @@ def scene(tmp_path: Path) -> Scene:
     return in_folder(tmp_path, MemoryLedger())
 
 
-def view_of(scene: Scene, sp: str, tmp_path: Path) -> AbstractContextManager[View]:
+def view_of(scene: Scene, sp: str, tmp_path: Path) -> AbstractContextManager[StoreReader]:
     write_toml(tmp_path / "network.toml", network())
     settings = scene.nodes[sp].settings.model_copy(update={"network_file": tmp_path / "network.toml"})
-    return reading(settings)
+    return open_reader(settings)
 
 
 async def signed_by_all(scene: Scene) -> None:
@@ -91,7 +91,7 @@ async def test_a_trade_is_proven_whole(scene: Scene, tmp_path: Path):
         await signed_by_all(scene)
     ring = KeyRing(keys_of("sp1"))
     with view_of(scene, "sp1", tmp_path) as view:
-        found = subjects(view, "B-1", ring)
+        found = find_subjects(view, "B-1", ring)
         whats = [one.what for one in found]
         assert whats[:2] == [
             "Broker: execution notice B-1, confirmation B-1",
@@ -105,13 +105,13 @@ async def test_a_trade_is_proven_whole(scene: Scene, tmp_path: Path):
         [(result,)] = view.connection.execute(
             "SELECT id FROM outcome WHERE trade = ? AND status = 'MAGR'", (trade,)
         ).fetchall()
-        assert subjects(view, "A-1", ring) == subjects(view, trade, ring) == found
-        assert subjects(view, result, ring) == found[1:]
-        assert subjects(view, "B-1", None) == found[:2]
+        assert find_subjects(view, "A-1", ring) == find_subjects(view, trade, ring) == found
+        assert find_subjects(view, result, ring) == found[1:]
+        assert find_subjects(view, "B-1", None) == found[:2]
         for one in found:
             assert prove(view.connection, network(), one.position).verdict.kind in ("sealed", "attestation")
-        with pytest.raises(NotFoundError, match="nothing here has the reference or id 'B-9'"):
-            subjects(view, "B-9", ring)
+        with pytest.raises(TraceNotFoundError, match="nothing here has the reference or id 'B-9'"):
+            find_subjects(view, "B-9", ring)
 
 
 async def test_what_is_not_on_the_ledger_is_not_proven(scene: Scene, tmp_path: Path):
@@ -119,9 +119,9 @@ async def test_what_is_not_on_the_ledger_is_not_proven(scene: Scene, tmp_path: P
         await scene.sp1.arrives("broker", report("B-1").replace(b"2845.5", b"2845.x"))
         await scene.settled()
     with view_of(scene, "sp1", tmp_path) as view:
-        with pytest.raises(NotFoundError, match="the ledger has nothing about 'B-1'"):
-            subjects(view, "B-1", None)
-        with pytest.raises(NotFoundError, match="there is no position 999"):
+        with pytest.raises(TraceNotFoundError, match="the ledger has nothing about 'B-1'"):
+            find_subjects(view, "B-1", None)
+        with pytest.raises(TraceNotFoundError, match="there is no position 999"):
             prove(view.connection, network(), 999)
 
 
@@ -133,7 +133,7 @@ async def test_an_entry_that_too_few_have_signed_is_not_proven_yet(scene: Scene,
         await scene.sp1.arrives("broker", report("B-1"))
         await until(lambda: scene.sp1.is_at_rest() and scene.sp1.rows("SELECT 1 FROM outcome"))
         with view_of(scene, "sp1", tmp_path) as view:
-            [said] = subjects(view, "B-1", None)
+            [said] = find_subjects(view, "B-1", None)
             with pytest.raises(NotCoveredError, match="try again in a second"):
                 prove(view.connection, network(), said.position)
         await scene.sp2.stop()
@@ -166,7 +166,7 @@ async def test_a_proof_carries_the_votes_that_made_the_members(scene: Scene, tmp
 
 
 def member_of(sp: str) -> Member:
-    return Member(sp=sp, signing_key=signing_text(keys_of(sp).signing.public_key()))
+    return Member(sp=sp, signing_key=format_signing_key(keys_of(sp).signing.public_key()))
 
 
 def position_of(scene: Scene, reference: str) -> int:
@@ -193,23 +193,23 @@ async def test_one_entry_is_disclosed_and_no_other(scene: Scene, tmp_path: Path)
     ring = KeyRing(keys_of("sp1"))
     with view_of(scene, "sp1", tmp_path) as view:
         first, second, *attested = [
-            prove(view.connection, network(), one.position).proof for one in subjects(view, "B-1", ring)
+            prove(view.connection, network(), one.position).proof for one in find_subjects(view, "B-1", ring)
         ]
-        secret = stored_secret(view.connection, network().id, ring, sealed_with(first.entry))
+        secret = stored_secret(view.connection, network().id, ring, read_key_id(first.entry))
     assert secret is not None
     raw = write_disclosure(disclose(first.entry, first.sp, first.position, secret))
-    said = disclosed(first, read_disclosure(raw))
+    said = decrypt_proven_entry(first, read_disclosure(raw))
     assert isinstance(said, Submission)
     assert (said.sender, said.messages[0].reference) == (BROKER, "B-1")
     assert secret.value.hex().encode() not in raw
     for other in (second, *attested):
         with pytest.raises(DisclosureInvalidError, match="the proof is for another entry"):
-            disclosed(other, read_disclosure(raw))
+            decrypt_proven_entry(other, read_disclosure(raw))
         moved = replace_in(raw, position=other.position, entry=hashlib.sha256(other.entry).hexdigest())
         with pytest.raises(DisclosureInvalidError, match="does not open the entry"):
-            disclosed(other, read_disclosure(moved))
+            decrypt_proven_entry(other, read_disclosure(moved))
     shown = disclose(attested[0].entry, attested[0].sp, attested[0].position, secret)
-    word = disclosed(attested[0], shown)
+    word = decrypt_proven_entry(attested[0], shown)
     assert isinstance(word, Attestation)
     assert second.position in {item.position for item in word.items}
 
@@ -229,7 +229,7 @@ async def test_a_disclosure_that_is_none_is_refused(scene: Scene, tmp_path: Path
     with view_of(scene, "sp2", tmp_path) as view:
         proof = prove(view.connection, network(), position_of(scene, "B-1")).proof
         other = prove(view.connection, network(), public.position).proof
-        secret = stored_secret(view.connection, network().id, ring, sealed_with(proof.entry))
+        secret = stored_secret(view.connection, network().id, ring, read_key_id(proof.entry))
     assert secret is not None
     raw = write_disclosure(disclose(proof.entry, proof.sp, proof.position, secret))
     read = read_disclosure(raw)
@@ -238,7 +238,7 @@ async def test_a_disclosure_that_is_none_is_refused(scene: Scene, tmp_path: Path
         with pytest.raises(DisclosureInvalidError, match="not a disclosure"):
             read_disclosure(altered)
     with pytest.raises(DisclosureInvalidError, match="does not open"):
-        disclosed(proof, read_disclosure(replace_in(raw, key="0" * 64)))
+        decrypt_proven_entry(proof, read_disclosure(replace_in(raw, key="0" * 64)))
     with pytest.raises(DisclosureInvalidError, match="does not open"):
         disclose(proof.entry, "sp9", proof.position, secret)
     with pytest.raises(DisclosureInvalidError, match="public"):

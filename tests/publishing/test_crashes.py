@@ -8,10 +8,10 @@ from pathlib import Path
 from random import Random
 
 import pytest
-from forging import public_state
+from crashes import CrashPoint, Death, hand_over, kept_alive
+from forged_blocks import public_state
 from memory_ledger import Faults, MemoryLedger
 from messages import block, file, report
-from mortal import Death, Moment, hand_over, kept_alive
 from scene import Node, Scene, digest, first_answers, in_folder, outcomes
 
 TRADES = 4
@@ -98,7 +98,7 @@ async def test_nodes_that_die_at_any_step(tmp_path: Path, seed: int):
     ledger = MemoryLedger(Faults(lost=0.2, unacknowledged=0.2, duplicated=0.2, delay=0.002), chance)
     scene = in_folder(tmp_path, ledger)
     deaths = {
-        sp: [(chance.randint(1, 25 * number), chance.choice(list(Moment))) for number in (1, 2, 3)]
+        sp: [(chance.randint(1, 25 * number), chance.choice(list(CrashPoint))) for number in (1, 2, 3)]
         for sp in scene.nodes
     }
     await run(scene, deaths)

@@ -7,10 +7,10 @@ from random import Random
 from typing import Any
 
 import pytest
-from forging import NOTHING, day_secret, entries, for_both, forged
-from founding import BROKER, INVESTOR, network
+from crashes import CrashError, CrashingStore, CrashPoint
+from forged_blocks import NOTHING, day_secret, entries, for_both, forged
 from memory_ledger import Faults, MemoryLedger
-from mortal import CrashError, Moment, MortalStore
+from network_setup import BROKER, INVESTOR, network
 from scene import Node, Scene, in_folder, running, until
 
 from node.ledger.block import BLOCK_BYTES_MAX, open_block
@@ -114,13 +114,13 @@ async def test_a_block_under_way_is_published_as_it_was(tmp_path: Path):
         assert [entry for one in counted(scene.sp1) for entry in one] == [small(1), b"\x00"]
 
 
-class MortalArchive(MortalStore):
+class MortalArchive(CrashingStore):
     """Dies around a transaction that archives. Nobody else wants to write: the next block is made in it."""
 
-    is_waited_for = False
+    has_waiting_jobs = False
 
     def counts(self, job: Any) -> bool:
-        """See MortalStore."""
+        """See CrashingStore."""
         return getattr(getattr(job, "func", job), "__name__", "") == "_apply"
 
 
@@ -156,9 +156,9 @@ async def test_a_block_goes_out_with_how_far_its_author_has_read(tmp_path: Path)
         assert ledger.read_by_author[0] == height
 
 
-@pytest.mark.parametrize("moment", Moment)
+@pytest.mark.parametrize("moment", CrashPoint)
 @pytest.mark.parametrize("at", [1, 2, 3])
-async def test_blocks_that_follow_another_are_on_disk_with_it(tmp_path: Path, at: int, moment: Moment):
+async def test_blocks_that_follow_another_are_on_disk_with_it(tmp_path: Path, at: int, moment: CrashPoint):
     """A node that dies while it archives a block publishes the same again: that block, or those after it."""
     ledger, backlog = NotingLedger(), [small(n) for n in range(ENTRIES_PER_BLOCK_MAX * 8)]
     scene = with_backlog(tmp_path, ledger, backlog)
@@ -168,7 +168,7 @@ async def test_blocks_that_follow_another_are_on_disk_with_it(tmp_path: Path, at
         await node.start()
     assert {type(error) for error in await node.ended()} == {CrashError}
     [(archived,)] = node.rows("SELECT COALESCE(MAX(seq), 0) FROM archive")
-    assert archived >= (at if moment is Moment.AFTER else at - 1)
+    assert archived >= (at if moment is CrashPoint.AFTER else at - 1)
     under_way = node.rows(UNDER_WAY)
     assert [seq for seq, _ in under_way] in ([archived + 1], [archived + 1, archived + 2])
     node.make_store = Store

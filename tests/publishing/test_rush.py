@@ -3,10 +3,10 @@
 from pathlib import Path
 
 import pytest
-from forging import entries
-from founding import INVESTOR
+from forged_blocks import entries
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import INVESTOR
 from scene import in_folder, running
 
 from node.ledger.entry import EntryKind, SealedEntry

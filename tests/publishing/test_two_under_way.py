@@ -10,10 +10,17 @@ from memory_ledger import Faults, MemoryLedger
 from messages import block, file, report
 from scene import Node, in_folder, running
 
-from node.ledger.block import archived_block
+from node.ledger.block import parse_archived_block
 from node.ledger.entry import EntryKind
-from node.publishing import flights
-from node.publishing.under_way import blocks_under_way, forget_used, keep, land, take_off, under_way
+from node.publishing import block_builder
+from node.publishing.unconfirmed_blocks import (
+    confirm_block,
+    detach_rows,
+    drop_stale_blocks,
+    list_block_rows,
+    load_unconfirmed_blocks,
+    store_block,
+)
 from node.store.store import STORE_FILE, open_store
 
 UNDER_WAY = "SELECT seq, block FROM flight UNION SELECT seq, block FROM second_flight ORDER BY seq"
@@ -40,7 +47,7 @@ class Watching(MemoryLedger):
         if message_id.startswith(self.author.sp):
             first, *others = [raw for _, raw in self.author.rows(UNDER_WAY)]
             if block in others:
-                self.followed.append({entry[1] for entry in archived_block(first).entries})
+                self.followed.append({entry[1] for entry in parse_archived_block(first).entries})
         return await super().append(block, message_id, read)
 
 
@@ -48,7 +55,7 @@ async def test_nothing_follows_what_changes_who_can_read(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Keys of a new day and acts are read back first; messages need not wait for one another."""
-    monkeypatch.setattr(flights, "WORTH_A_SECOND", 1)
+    monkeypatch.setattr(block_builder, "WORTH_A_SECOND", 1)
     ledger = Watching()
     scene = in_folder(tmp_path, ledger)
     ledger.author = scene.sp1
@@ -68,23 +75,23 @@ def connection(tmp_path: Path) -> Iterator[sqlite3.Connection]:
     with closing(open_store(tmp_path / STORE_FILE)) as connection:
         row = "INSERT INTO outbox (kind, body, sender, key_id) VALUES ('attestation', x'00', '', ?)"
         connection.executemany(row, [(b"a",), (b"b",), (b"a",), (b"b",)])
-        keep(connection, 7, (1, 2), b"seven")
-        keep(connection, 8, (3, 4), b"eight")
+        store_block(connection, 7, (1, 2), b"seven")
+        store_block(connection, 8, (3, 4), b"eight")
         yield connection
 
 
 def test_blocks_are_forgotten_in_any_order_of_tables(connection: sqlite3.Connection) -> None:
     """Another one takes the place of the first, and is still the last."""
-    assert land(connection, 7, b"another's") is None
-    assert land(connection, 7, b"seven") == (1, 2)
-    keep(connection, 9, (5,), b"nine")
-    assert blocks_under_way(connection) == [(8, b"eight"), (9, b"nine")]
+    assert confirm_block(connection, 7, b"another's") is None
+    assert confirm_block(connection, 7, b"seven") == (1, 2)
+    store_block(connection, 9, (5,), b"nine")
+    assert load_unconfirmed_blocks(connection) == [(8, b"eight"), (9, b"nine")]
 
 
 def test_a_row_that_is_deleted_takes_nothing_else_with_it(connection: sqlite3.Connection) -> None:
     """Its number may be given to another message, which is still to be published."""
-    take_off(connection, [b"b"])
-    assert [rows for _, rows in under_way(connection)] == [(1,), (3,)]
+    detach_rows(connection, [b"b"])
+    assert [rows for _, rows in list_block_rows(connection)] == [(1,), (3,)]
 
 
 @pytest.mark.parametrize(("last", "left"), [(6, [7, 8]), (7, [8]), (8, []), (5, [])])
@@ -92,5 +99,5 @@ def test_a_restored_store_goes_on_where_its_predecessor_ended(
     connection: sqlite3.Connection, last: int, left: list[int]
 ) -> None:
     """A block that would leave out a number never counts: what it holds goes out with the next one."""
-    forget_used(connection, last)
-    assert [seq for seq, _ in under_way(connection)] == left
+    drop_stale_blocks(connection, last)
+    assert [seq for seq, _ in list_block_rows(connection)] == left

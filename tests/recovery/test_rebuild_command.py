@@ -5,18 +5,18 @@ from pathlib import Path
 
 import pytest
 import typer
-from archives import Stopped, founded, traffic
+from archives import StoppedNode, founded, traffic
 from typer.testing import CliRunner, Result
 
 from adapters.errors import YakujoError
 from node.commands.rebuild import rebuild
-from node.setup.node_folder import NODE_FILE, write_tree
+from node.setup.node_folder import NODE_FILE, write_toml_data
 from node.setup.settings import ExternalLedger
 from node.store.store import STORE_FILE
 
 
 @pytest.fixture
-def members(tmp_path: Path) -> dict[str, Stopped]:
+def members(tmp_path: Path) -> dict[str, StoppedNode]:
     """Three members that have archived the same; sp3 has a server that its operator runs."""
     made = founded(tmp_path, "sp1", "sp2", "sp3")
     blocks = traffic(made.values(), 4)
@@ -27,7 +27,7 @@ def members(tmp_path: Path) -> dict[str, Stopped]:
             outside = ExternalLedger(kind="external", servers=("-",), user="-", password_file=Path("-"))
             settings = settings.model_copy(update={"ledger": outside})
         tree = settings.model_dump(mode="json", exclude_none=True, exclude={"clients"})
-        write_tree(member.folder / NODE_FILE, tree)
+        write_toml_data(member.folder / NODE_FILE, tree)
     return made
 
 
@@ -37,7 +37,7 @@ def yakujo_rebuild(*arguments: str | Path) -> Result:
     return CliRunner().invoke(app, [str(argument) for argument in arguments])
 
 
-def test_each_step_says_what_comes_next(members: dict[str, Stopped], tmp_path: Path):
+def test_each_step_says_what_comes_next(members: dict[str, StoppedNode], tmp_path: Path):
     """Whoever does this once in years is led by what is printed."""
     file = tmp_path / "statement.toml"
     folders = {sp: member.folder for sp, member in members.items()}
@@ -57,7 +57,7 @@ def test_each_step_says_what_comes_next(members: dict[str, Stopped], tmp_path: P
     assert "You run its nats-server yourself: stop it, move its JetStream store_dir aside" in outside
 
 
-def test_each_step_gives_data(members: dict[str, Stopped], tmp_path: Path):
+def test_each_step_gives_data(members: dict[str, StoppedNode], tmp_path: Path):
     file = tmp_path / "statement.toml"
     looked = json.loads(yakujo_rebuild(members["sp1"].folder, "--json").stdout)
     assert (looked["sp"], looked["generation"], looked["sequence"]) == ("sp1", 1, 13)
@@ -71,7 +71,7 @@ def test_each_step_gives_data(members: dict[str, Stopped], tmp_path: Path):
 
 
 def test_who_has_lost_its_archive_is_told_what_its_signature_may_cost(
-    members: dict[str, Stopped], tmp_path: Path
+    members: dict[str, StoppedNode], tmp_path: Path
 ):
     """It knows no blocks that only a third member has. It may sign: else two lost disks end the ledger."""
     file = tmp_path / "statement.toml"
@@ -93,7 +93,9 @@ def test_who_has_lost_its_archive_is_told_what_its_signature_may_cost(
         (("--apply", "missing.toml"), "missing.toml cannot be read"),
     ],
 )
-def test_what_cannot_be_meant_is_refused(members: dict[str, Stopped], options: tuple[str, ...], text: str):
+def test_what_cannot_be_meant_is_refused(
+    members: dict[str, StoppedNode], options: tuple[str, ...], text: str
+):
     done = yakujo_rebuild(members["sp1"].folder, *options)
     assert isinstance(done.exception, YakujoError)
     assert text in str(done.exception)

@@ -12,18 +12,18 @@ from damage import cut, flip_in, killed_store, overwrite, raw_message, sealed_st
 from node.publishing.publisher import RESTORING
 from node.recovery import restore as restoring
 from node.recovery.restore import NEW_FILE, restore_store
-from node.setup.data_folder import alone
+from node.setup.data_folder import lock_data_folder
 from node.setup.settings import SettingsError
-from node.store.seal import seal_of, wal_of
+from node.store.seal import seal_path, wal_path
 from node.store.store import (
     STORE_FILE,
     StoreDamagedError,
     StoreVersionError,
     close_store,
-    keep_setting,
     open_store,
+    read_setting,
     read_store,
-    setting,
+    save_setting,
 )
 
 
@@ -31,7 +31,7 @@ def numbers(folder: Path) -> list[int]:
     """The messages in a folder's store, which is in order."""
     with closing(open_store(folder / STORE_FILE)) as connection:
         found = [row[0] for row in connection.execute("SELECT id FROM raw ORDER BY id")]
-        assert setting(connection, RESTORING) == "1"
+        assert read_setting(connection, RESTORING) == "1"
         assert connection.execute("SELECT COUNT(*) FROM archive").fetchone() == (0,)
         close_store(connection, folder / STORE_FILE)
     return found
@@ -74,7 +74,7 @@ def test_a_killed_node_s_store_is_kept_with_its_log(tmp_path: Path):
     done = restore_store(tmp_path)
     assert numbers(tmp_path) == list(range(1, 21))
     assert done.aside is not None
-    assert wal_of(done.aside / STORE_FILE).exists()
+    assert wal_path(done.aside / STORE_FILE).exists()
 
 
 def test_where_all_is_gone_a_store_is_begun(tmp_path: Path):
@@ -87,10 +87,10 @@ def test_where_all_is_gone_a_store_is_begun(tmp_path: Path):
 
 def test_a_running_node_is_left_alone(tmp_path: Path):
     path = sealed_store(tmp_path, messages=3)
-    with alone(tmp_path), pytest.raises(SettingsError, match="running"):
+    with lock_data_folder(tmp_path), pytest.raises(SettingsError, match="running"):
         restore_store(tmp_path)
     assert path.exists()
-    assert seal_of(path).exists()
+    assert seal_path(path).exists()
 
 
 class KilledError(Exception):
@@ -104,7 +104,7 @@ def test_whenever_it_is_interrupted_doing_it_again_completes_it(
     """No moment is left in which what was kept could be lost."""
     path = sealed_store(tmp_path, messages=250)
     overwrite(path, 1)
-    wal_of(path).write_bytes(b"")
+    wal_path(path).write_bytes(b"")
     left = [step]
 
     def dying(function: Callable[..., object]) -> Callable[..., object]:
@@ -127,7 +127,7 @@ def test_whenever_it_is_interrupted_doing_it_again_completes_it(
             pass
         else:
             assert step > 10
-    if left[0] < 0 or not seal_of(path).exists():
+    if left[0] < 0 or not seal_path(path).exists():
         restore_store(tmp_path)
     assert numbers(tmp_path) == list(range(1, 251))
     assert not (tmp_path / NEW_FILE).exists()
@@ -136,7 +136,7 @@ def test_whenever_it_is_interrupted_doing_it_again_completes_it(
 def test_what_an_old_try_left_is_not_taken_for_the_store(tmp_path: Path):
     """The node may have gone on since."""
     sealed_store(tmp_path, messages=3).rename(tmp_path / NEW_FILE)
-    seal_of(tmp_path / STORE_FILE).rename(seal_of(tmp_path / NEW_FILE))
+    seal_path(tmp_path / STORE_FILE).rename(seal_path(tmp_path / NEW_FILE))
     sealed_store(tmp_path, messages=5)
     restore_store(tmp_path)
     assert numbers(tmp_path) == [1, 2, 3, 4, 5]
@@ -147,7 +147,7 @@ def test_a_whole_store_of_another_release_is_not_torn_apart(tmp_path: Path):
     path = sealed_store(tmp_path)
     with closing(sqlite3.connect(path)) as other:
         other.execute("PRAGMA user_version = 99")
-    seal_of(path).unlink()
+    seal_path(path).unlink()
     with pytest.raises(StoreVersionError):
         restore_store(tmp_path)
     assert path.exists()
@@ -158,7 +158,7 @@ def test_a_restored_store_keeps_its_network(tmp_path: Path):
     path = tmp_path / STORE_FILE
     connection = open_store(path)
     for name in ("network", "head", "seq/sp1"):
-        keep_setting(connection, name, name)
+        save_setting(connection, name, name)
     close_store(connection, path)
     restore_store(tmp_path)
     with closing(read_store(path)) as reader:

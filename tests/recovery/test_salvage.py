@@ -23,13 +23,20 @@ from damage import (
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from node.recovery.salvage import LASTING, PASSING, LostArrival, SalvageReport, TableReport, salvage
-from node.store.seal import seal_of, wal_of
-from node.store.sqlite_pages import PAGE_BYTES, Pages
-from node.store.sqlite_rows import rows_in
-from node.store.store import STORE_FILE, close_store, each, keep_setting, open_store
+from node.recovery.salvage import (
+    APPEND_ONLY,
+    TRANSIENT,
+    LostArrival,
+    SalvageReport,
+    TableSalvageReport,
+    salvage,
+)
+from node.store.seal import seal_path, wal_path
+from node.store.sqlite_pages import PAGE_BYTES, PageReader
+from node.store.sqlite_rows import read_page_rows
+from node.store.store import STORE_FILE, close_store, fetch_all, open_store, save_setting
 
-TABLES = LASTING + PASSING
+TABLES = APPEND_ONLY + TRANSIENT
 MESSAGES = 400
 Rows = dict[int, tuple[Any, ...]]
 
@@ -64,11 +71,11 @@ def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
         )
     connection.execute("INSERT INTO flight VALUES (1, 3, '[1, 2]', ?)", (bytes(30_000),))
     for name in ("network", "head", "seq/sp1"):
-        keep_setting(connection, name, name)
+        save_setting(connection, name, name)
     put(connection, MESSAGES + 1, MESSAGES + MESSAGES // 2)
     connection.execute("COMMIT")
     close_store(connection, path)
-    seal_of(path).unlink()
+    seal_path(path).unlink()
     return path
 
 
@@ -79,16 +86,16 @@ def salvaged(damaged: Path, folder: Path) -> tuple[dict[str, Rows], SalvageRepor
     before = damaged.read_bytes()
     with closing(open_store(fresh)) as connection:
         report = salvage(damaged, connection)
-        assert each(connection, "PRAGMA integrity_check") == [("ok",)]
+        assert fetch_all(connection, "PRAGMA integrity_check") == [("ok",)]
     assert damaged.read_bytes() == before
     return contents(fresh), report
 
 
-def of(report: SalvageReport, table: str) -> TableReport:
+def of(report: SalvageReport, table: str) -> TableSalvageReport:
     return next(one for one in report.tables if one.table == table)
 
 
-def told_lost(report: TableReport) -> set[int]:
+def told_lost(report: TableSalvageReport) -> set[int]:
     return {number for span in report.lost for number in range(span.first, span.last + 1)}
 
 
@@ -112,7 +119,7 @@ def test_what_a_killed_node_had_committed_comes_out(tmp_path: Path):
 def test_what_lies_behind_a_broken_place_of_the_log_comes_out(tmp_path: Path):
     """SQLite would pass over it; the row in the broken place is told of."""
     path = killed_store(tmp_path, 10, 50, 60)
-    flip_in(wal_of(path), b"message 5 " * 3)
+    flip_in(wal_path(path), b"message 5 " * 3)
     kept, report = salvaged(path, tmp_path / "fresh")
     assert sorted(kept["raw"]) == list(range(1, 61))
     assert set(report.altered) <= {5}
@@ -120,9 +127,9 @@ def test_what_lies_behind_a_broken_place_of_the_log_comes_out(tmp_path: Path):
 
 def readable(damaged: Path, pages: list[int]) -> Iterator[int]:
     """The numbers of the rows in such pages that are there in full."""
-    with Pages(damaged) as there:
+    with PageReader(damaged) as there:
         for page in pages:
-            yield from (row.id for row in rows_in(there, page) if row is not None)
+            yield from (row.id for row in read_page_rows(there, page) if row is not None)
 
 
 @pytest.mark.parametrize("count", [PAGE_BYTES, 100_001, 2**20, 2 * 2**20, 3 * 2**20])
@@ -134,7 +141,7 @@ def test_all_that_lies_before_a_cut_comes_out(whole: Path, tmp_path: Path, count
     cut(path, count)
     kept, report = salvaged(path, tmp_path / "fresh")
     assert report.is_whole == (kept == before)  # the last page may be one of the archive
-    for table in LASTING:
+    for table in APPEND_ONLY:
         assert kept[table].items() <= before[table].items()
         assert set(kept[table]) == set(readable(path, pages[table]))
         lost = before[table].keys() - kept[table].keys()

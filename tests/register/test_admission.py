@@ -2,17 +2,17 @@
 
 from pathlib import Path
 
-from forging import act, say, stated
-from founding import BROKER, identity_of, keys_of, lei
+from forged_blocks import act, say, stated
 from memory_ledger import MemoryLedger
 from messages import report
+from network_setup import BROKER, identity_of, keys_of, lei
 from scene import Node, Scene, in_folder, outcomes, running
 
 from canonical.identifiers import FundAccount
 from canonical.message import Role
-from node.network.act import AdmitInstitution, Delegate, StateFunds
+from node.network.act import AdmitInstitution, DeclareFunds, Delegate
 from node.network.network_file import FundEntry, Institution, Relationship
-from node.setup.cards import card_of
+from node.setup.cards import build_card
 
 NEW = lei("TESTNEWFUNDS")
 
@@ -32,12 +32,14 @@ async def enrolled(scene: Scene, sp: Node) -> None:
     """Members vote, the institution names its SP and its funds."""
     for node in (scene.sp1, scene.sp2):
         await say(scene, node, act(admission()))
-    asked = card_of(sp.sp, keys_of(sp.sp, (NEW,)), None).delegations[NEW]
+    asked = build_card(sp.sp, keys_of(sp.sp, (NEW,)), None).delegations[NEW]
     await say(
         scene, scene.sp1, stated(Delegate(institution=NEW, number=1, delegation=asked), identity_of(NEW))
     )
     funds = tuple(FundEntry(investor=NEW, account=FundAccount(code=code)) for code in ("F1", "F2"))
-    await say(scene, scene.sp2, stated(StateFunds(institution=NEW, number=2, funds=funds), identity_of(NEW)))
+    await say(
+        scene, scene.sp2, stated(DeclareFunds(institution=NEW, number=2, funds=funds), identity_of(NEW))
+    )
 
 
 async def test_whoever_is_admitted_trades_from_then_on(tmp_path: Path):

@@ -4,12 +4,12 @@ import asyncio
 import datetime
 from pathlib import Path
 
+from access_grants import grants
 from audits import audited, own
-from forging import act, delegate, say
-from founding import INVESTOR, keys_of
-from granting import grants
+from forged_blocks import act, delegate, say
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import INVESTOR, keys_of
 from scene import Scene, in_folder, outcomes, running
 
 from canonical.calendar import Calendar

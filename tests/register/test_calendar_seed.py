@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from founding import network
+from network_setup import network
 
 from canonical.calculation.settlement import settlement_date
 from canonical.calendar import Calendar
@@ -16,7 +16,7 @@ from canonical.rules.timetable import Settlement
 from node.commands import app
 from node.network.faults import network_faults
 from node.network.network_file import Network
-from node.rules.calendar_draft import CalendarSeedError, as_toml, seeded
+from node.rules.calendar_draft import CalendarDraftError, draft_calendar, format_calendar
 
 # Weekdays on which the Tokyo Stock Exchange is closed, as published for the year.
 CLOSED_2026 = """
@@ -27,7 +27,7 @@ CLOSED_2026 = """
 
 @pytest.fixture(scope="module")
 def jpx() -> Calendar:
-    return seeded("JPX", 2024, 2028).calendar
+    return draft_calendar("JPX", 2024, 2028).calendar
 
 
 def test_a_year_as_it_was_published(jpx: Calendar):
@@ -51,11 +51,11 @@ def test_two_business_days_after_the_trade(jpx: Calendar, trade: date, settles: 
 
 def test_the_draft_is_taken_by_a_network_file():
     """What is written reads back as the same calendar, in the place where a network has its calendars."""
-    seed = seeded("JPX", 2026, 2028)
-    document = tomllib.loads(as_toml(seed), parse_float=Decimal)
+    seed = draft_calendar("JPX", 2026, 2028)
+    document = tomllib.loads(format_calendar(seed), parse_float=Decimal)
     [calendar] = document["calendars"]
     assert Calendar.model_validate(calendar) == seed.calendar
-    assert "2026-11-23, # 勤労感謝の日" in as_toml(seed)
+    assert "2026-11-23, # 勤労感謝の日" in format_calendar(seed)
     whole = Network.model_validate({**network().model_dump(), "calendars": (seed.calendar,)})
     assert list(network_faults(whole)) == []
     twice = whole.model_copy(update={"calendars": (seed.calendar, seed.calendar)})
@@ -69,7 +69,11 @@ def test_the_command_writes_it(tmp_path: Path, capsys: pytest.CaptureFixture[str
         with pytest.raises(SystemExit) as ended:
             app(["calendar", "make", "JPX", "--from", "2026", "--to", "2028", *more])
         assert ended.value.code == 0
-    assert file.read_text(encoding="utf-8") == capsys.readouterr().out == as_toml(seeded("JPX", 2026, 2028))
+    assert (
+        file.read_text(encoding="utf-8")
+        == capsys.readouterr().out
+        == format_calendar(draft_calendar("JPX", 2026, 2028))
+    )
     with pytest.raises(SystemExit) as ended:
         app(["calendar", "make", "JPX", "--from", "2026", "--to", "2028", "--output", str(file)])
     assert ended.value.code == 2
@@ -80,11 +84,11 @@ def test_the_command_writes_it(tmp_path: Path, capsys: pytest.CaptureFixture[str
     "asked", [("XNYS", 2026, 2028), ("JPX", 2028, 2026), ("JPX", 1999, 2001), ("JPX", 2026, 2099)]
 )
 def test_what_cannot_be_drafted_is_refused(asked: tuple[Any, ...]):
-    with pytest.raises(CalendarSeedError):
-        seeded(*asked)
+    with pytest.raises(CalendarDraftError):
+        draft_calendar(*asked)
 
 
 def test_without_the_library_it_says_what_to_install(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setitem(sys.modules, "jpholiday", None)
-    with pytest.raises(CalendarSeedError, match=r"yakujo\[calendars\]"):
-        seeded("JPX", 2026, 2028)
+    with pytest.raises(CalendarDraftError, match=r"yakujo\[calendars\]"):
+        draft_calendar("JPX", 2026, 2028)

@@ -6,26 +6,26 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from acts import signed
-from beside import seen
-from forging import act, delegate, entries, queue, say, stated
-from founding import BROKER, INVESTOR, RIVAL, identity_of, keys_of
-from granting import grants, secrets
-from line import Line
+from access_grants import grants, secrets
+from forged_blocks import act, delegate, entries, queue, say, stated
+from governance_acts import signed
+from ledger_connection import LedgerConnection
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, RIVAL, identity_of, keys_of
 from scene import DAY, FROM_ACTS, Node, Scene, digest, first_answers, in_folder, outcomes, running, until
+from store_reader import seen
 
 from node.governance.key_grants import next_secrets
 from node.inspection.trades import list_trades
 from node.keys.keyring import KeyRing
 from node.keys.node_keys import NodeKeys
 from node.ledger.entry import ActEntry, EntryKind, SealedEntry
-from node.network.act import Delegate, RemoveMember, Revoke, Shred
+from node.network.act import Delegate, DestroyDay, RemoveMember, Revoke
 from node.recovery.restore import restore_store
 from node.register.ledger_time import machine_clock
-from node.replica.assembly import today_by
-from node.setup.cards import card_of
+from node.replica.assembly import make_business_date_clock
+from node.setup.cards import build_card
 
 
 @pytest.fixture
@@ -104,7 +104,7 @@ async def test_a_member_that_is_removed_reads_no_more(scene: Scene):
 @pytest.mark.parametrize("revoked", [True, False])
 async def test_a_secret_made_before_an_act_was_known_is_not_used_after_it(scene: Scene, *, revoked: bool):
     """It is on its way while who may read changes: it names the readers of before."""
-    line = scene.sp1.ledger = Line(scene.ledger)
+    line = scene.sp1.ledger = LedgerConnection(scene.ledger)
     async with running(scene):
         if revoked:
             await say(scene, scene.sp2, delegate(INVESTOR, "sp3", 1))
@@ -163,7 +163,7 @@ async def test_a_late_reader_whose_secret_is_missing_says_nothing(scene: Scene):
 
 async def test_an_institution_moves_from_one_sp_to_another(scene: Scene):
     """What it says through the new one before that can read everything is answered, and final, in the end."""
-    line = scene.sp1.ledger = Line(scene.ledger)
+    line = scene.sp1.ledger = LedgerConnection(scene.ledger)
     async with running(scene):
         await traded(scene, 0, scene.sp2)
         await say(scene, scene.sp2, delegate(INVESTOR, "sp3", 1), revoke("sp2", 2))
@@ -203,7 +203,7 @@ async def test_an_sp_whose_keys_were_lost_comes_to_the_same_again(tmp_path: Path
     scene = in_folder(tmp_path, MemoryLedger(), clients, served)
     async with running(scene):
         await traded(scene, 0, scene.sp2)
-        today = today_by(scene.sp1.network, machine_clock)()
+        today = make_business_date_clock(scene.sp1.network, machine_clock)()
         scene.sp1.today = scene.sp2.today = scene.sp3.today = today
         await traded(scene, 1, scene.sp2)
         await scene.sp2.arrives("rival", file(block("R-1")))
@@ -212,7 +212,7 @@ async def test_an_sp_whose_keys_were_lost_comes_to_the_same_again(tmp_path: Path
         shutil.rmtree(scene.sp3.folder)
         restore_store(scene.sp3.folder)
         scene.sp3.keys = NodeKeys(keys_of("sp3").signing, keys_of("new", both).institutions)
-        asked = card_of("sp3", scene.sp3.keys, None).delegations
+        asked = build_card("sp3", scene.sp3.keys, None).delegations
         for lei in both:
             said = Delegate(institution=lei, number=1, delegation=asked[lei])
             await say(scene, scene.sp2, act(signed(said, network=scene.sp2.network)))
@@ -252,7 +252,9 @@ async def test_an_sp_that_comes_after_a_day_was_destroyed_sees_what_leans_on_it(
         await scene.sp2.arrives("investor", file(block("A-0", order="B-0")))
         await scene.settled()
         await say(
-            scene, scene.sp2, stated(Shred(institution=INVESTOR, number=1, day=DAY), identity_of(INVESTOR))
+            scene,
+            scene.sp2,
+            stated(DestroyDay(institution=INVESTOR, number=1, day=DAY), identity_of(INVESTOR)),
         )
         await say(scene, scene.sp2, delegate(INVESTOR, "sp3", 2))
         await traded(scene, 1, scene.sp2)

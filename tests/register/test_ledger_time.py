@@ -10,22 +10,22 @@ from itertools import pairwise
 from pathlib import Path
 
 import pytest
-from founding import SERVED
 from hypothesis import given
 from hypothesis import strategies as st
 from memory_ledger import MemoryLedger
 from messages import report
+from network_setup import SERVED
 from scene import Scene, in_folder, running
 
-from node.inspection.members import TimeStanding, time_findings, time_standing
+from node.inspection.members import LedgerTimeStatus, read_time_status, time_findings
 from node.ledger.entry import TimeEntry, encode_entry
 from node.register.ledger_time import (
     TIME_MAX,
     LedgerTime,
+    from_microseconds,
     machine_clock,
-    moment,
-    on_the_clock,
-    reached_by_most,
+    majority_time,
+    to_local_time,
 )
 
 SECOND = 1_000_000
@@ -38,7 +38,7 @@ CLOCKS = st.lists(st.integers(0, 2**53), min_size=1, max_size=9)
 @given(CLOCKS)
 def test_more_than_half_have_reached_it(clocks: list[int]):
     """It is the latest of which that is true: one microsecond later it is not."""
-    found = reached_by_most(clocks)
+    found = majority_time(clocks)
     assert 2 * sum(clock >= found for clock in clocks) > len(clocks)
     assert 2 * sum(clock > found for clock in clocks) <= len(clocks)
 
@@ -116,11 +116,11 @@ def test_a_clock_beyond_all_calendars(members: Members):
     """The largest number that a block can carry is still a time."""
     members.count = 1
     assert members.say(0, 2**63 - 1) == TIME_MAX
-    assert moment(2**63 - 1).year == on_the_clock(2**63 - 1, "Pacific/Kiritimati").year == 9999
+    assert from_microseconds(2**63 - 1).year == to_local_time(2**63 - 1, "Pacific/Kiritimati").year == 9999
 
 
 def test_the_networks_clock():
-    at = on_the_clock(NOON, "Asia/Tokyo")
+    at = to_local_time(NOON, "Asia/Tokyo")
     assert at == datetime.datetime.fromtimestamp(NOON // SECOND, datetime.UTC)
     assert at.utcoffset() == datetime.timedelta(hours=9)
 
@@ -175,11 +175,11 @@ def _last_number(scene: Scene, sp: str) -> int:
     return int(scene.sp1.rows("SELECT MAX(seq) FROM archive WHERE sp = ?", sp)[0][0])
 
 
-def standing(made: Members, own: str = "") -> TimeStanding:
+def standing(made: Members, own: str = "") -> LedgerTimeStatus:
     """How time stands at a node that has the last of the blocks."""
     made.connection.execute("CREATE TABLE archive (sequence INTEGER PRIMARY KEY, time INTEGER)")
     made.connection.execute("INSERT INTO archive (time) VALUES (?)", (made.ledger.now,))
-    found = time_standing(made.connection, made.names, lambda: NOON + 2 * HOUR, own)
+    found = read_time_status(made.connection, made.names, lambda: NOON + 2 * HOUR, own)
     assert found is not None
     return found
 

@@ -7,18 +7,18 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from acts import enact
-from adopted import FOLDER, NAMES, calendars, market, markets
-from founding import SERVED, founded, network
+from adopted_markets import FOLDER, NAMES, calendars, market, markets
+from governance_acts import enact
+from network_setup import SERVED, founded, network
 
 from node.contracts.identity import contract_id
-from node.governance.master_files import common_changes
-from node.network.act import Installed, SetCalendar, SetMarket, decode_act, encode_act
-from node.network.act_words import in_words
+from node.governance.master_files import load_member_votes
+from node.network.act import InstalledContracts, SetCalendar, SetMarket, decode_act, encode_act
+from node.network.act_descriptions import describe_act
 from node.network.faults import founding_faults
-from node.network.network_file import Network, changed
-from node.register.register import ActRefusedError, Register
-from node.rules.calendar_draft import seeded
+from node.network.network_file import Network, copy_network
+from node.register.state import ActRejectedError, NetworkState
+from node.rules.calendar_draft import draft_calendar
 from node.setup.cards import SetupError
 from node.setup.market_clocks import with_clocks
 
@@ -27,21 +27,21 @@ AHEAD = datetime.date(2026, 12, 1)
 
 
 @pytest.fixture
-def register() -> Register:
+def register() -> NetworkState:
     """A network that judges by the version that knows markets, which all members have."""
-    made = Register(founded(SERVED, contract="matching/4"))
+    made = NetworkState(founded(SERVED, contract="matching/4"))
     for sp in SERVED:
-        made.apply(sp, Installed(contracts=(contract_id("matching/4"),)), 1, DAY)
+        made.apply(sp, InstalledContracts(contracts=(contract_id("matching/4"),)), 1, DAY)
     return made
 
 
-def refusal(register: Register, act: SetMarket) -> str:
-    with pytest.raises(ActRefusedError) as caught:
+def refusal(register: NetworkState, act: SetMarket) -> str:
+    with pytest.raises(ActRejectedError) as caught:
         register.apply("sp1", act, 5, DAY)
     return str(caught.value)
 
 
-def test_members_adopt_a_market(register: Register):
+def test_members_adopt_a_market(register: NetworkState):
     london = SetMarket(market=market("London", AHEAD))
     assert "there is no calendar LONDON" in refusal(register, london)
     before = register.digest()
@@ -54,14 +54,14 @@ def test_members_adopt_a_market(register: Register):
     assert "GB belongs to London" in refusal(register, SetMarket(market=thief))
 
 
-def test_a_member_with_an_earlier_release_comes_first(register: Register):
+def test_a_member_with_an_earlier_release_comes_first(register: NetworkState):
     """Its node would pass over the vote, and sign another state than the others."""
     enact(register, *(SetCalendar(calendar=one) for one in calendars()))
-    register.apply("sp3", Installed(contracts=(contract_id("matching/3"),)), 90, DAY)
+    register.apply("sp3", InstalledContracts(contracts=(contract_id("matching/3"),)), 90, DAY)
     assert "sp3 has no release yet" in refusal(register, SetMarket(market=market("London", AHEAD)))
 
 
-def test_a_market_is_changed_for_trades_to_come(register: Register):
+def test_a_market_is_changed_for_trades_to_come(register: NetworkState):
     """What was adopted before holds until then."""
     enact(register, *(SetCalendar(calendar=one) for one in calendars()))
     later = AHEAD + datetime.timedelta(days=30)
@@ -73,7 +73,7 @@ def test_a_market_is_changed_for_trades_to_come(register: Register):
 
 @pytest.mark.parametrize("contract", ["matching/1", "matching/2", "matching/3"])
 def test_earlier_versions_know_no_markets(contract: str):
-    register = Register(founded(SERVED, contract=contract))
+    register = NetworkState(founded(SERVED, contract=contract))
     enact(register, *(SetCalendar(calendar=one) for one in calendars()))
     assert "vote on it first (yakujo propose contract matching/4)" in refusal(
         register, SetMarket(market=market("London", AHEAD))
@@ -82,7 +82,7 @@ def test_earlier_versions_know_no_markets(contract: str):
 
 def test_without_markets_a_register_is_what_it_was():
     """Its digest stands in the checkpoints of nodes of earlier releases."""
-    register = Register(network())
+    register = NetworkState(network())
     assert register.digest().hex() == DIGEST
     assert "markets" not in network().model_dump(mode="json", exclude_none=True)
 
@@ -94,9 +94,9 @@ def test_what_is_shipped_can_be_voted_on_and_says_what_it_does():
     for name in NAMES:
         act = SetMarket(market=market(name, AHEAD))
         assert decode_act(encode_act(act)) == act
-        assert f"market {name} for trades" in in_words(act)
-        assert "2026-12-01" in in_words(act)
-    words = in_words(SetMarket(market=market("Euro area", AHEAD)))
+        assert f"market {name} for trades" in describe_act(act)
+        assert "2026-12-01" in describe_act(act)
+    words = describe_act(SetMarket(market=market("Euro area", AHEAD)))
     assert "reminded at 18:00, 23:00 by the clock of Europe/Brussels;" in words
     assert "T+2, T+1 from 2027-10-11 on by calendar T2" in words
 
@@ -106,15 +106,15 @@ def test_a_wrong_clock_is_named_before_anybody_approves_it():
     right = market("London", AHEAD)
     late = right.clock[3].model_copy(update={"at": datetime.time(2)})
     for clock in ((*right.clock[:3], late, *right.clock[4:]), (*right.clock[:3], *right.clock[5:])):
-        told = in_words(SetMarket(market=right.model_copy(update={"clock": clock})))
+        told = describe_act(SetMarket(market=right.model_copy(update={"clock": clock})))
         assert "instead of" in told
         assert "do not approve it" in told
-    assert "do not approve" not in in_words(SetMarket(market=right))
+    assert "do not approve" not in describe_act(SetMarket(market=right))
 
 
 def begins(file: Path, since: datetime.date | None = None) -> datetime.date:
     """The first trade date that a file is for if it is proposed on DAY."""
-    [act] = common_changes(file, since, today=DAY)
+    [act] = load_member_votes(file, since, today=DAY)
     assert isinstance(act, SetMarket)
     return act.market.from_trade_date
 
@@ -128,9 +128,9 @@ def test_a_market_begins_in_a_week_unless_somebody_says_when(tmp_path: Path):
     assert begins(own, AHEAD) == AHEAD
     for year in (1, 9999):
         with suppress(SetupError):
-            common_changes(file, datetime.date(year, 12, 31))
+            load_member_votes(file, datetime.date(year, 12, 31))
     with pytest.raises(SetupError, match="has no market"):
-        common_changes(FOLDER / "calendar-jpx.toml", AHEAD)
+        load_member_votes(FOLDER / "calendar-jpx.toml", AHEAD)
 
 
 @pytest.mark.parametrize(
@@ -146,7 +146,7 @@ def test_mistakes_in_a_file_are_told(tmp_path: Path, old: str, new: str, reason:
     own = tmp_path / "own.toml"
     own.write_text((FOLDER / "tokyo.toml").read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
     with pytest.raises(SetupError, match=reason):
-        common_changes(own, AHEAD)
+        load_member_votes(own, AHEAD)
 
 
 def planned(**changes: Any) -> Network:
@@ -162,7 +162,7 @@ def test_a_new_network_begins_with_markets():
     whole = planned()
     assert list(founding_faults(whole)) == []
     assert whole.markets == (market("London", datetime.date(2026, 1, 1)),)
-    earlier = changed(whole, contract="matching/3")
+    earlier = copy_network(whole, contract="matching/3")
     assert any('write contract = "matching/4"' in fault for fault in founding_faults(earlier))
     assert any("there is no calendar LONDON" in fault for fault in founding_faults(planned(calendars=[])))
 
@@ -171,5 +171,5 @@ def test_calendars_that_are_shipped_are_the_drafts():
     """So that what an operator drafts for later years goes on from there."""
     pytest.importorskip("holidays")
     for calendar in calendars():
-        assert seeded(calendar.name, 2026, 2028).calendar == calendar
+        assert draft_calendar(calendar.name, 2026, 2028).calendar == calendar
     assert {one.calendar for one in markets()} == {one.name for one in calendars()}

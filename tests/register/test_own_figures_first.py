@@ -4,13 +4,13 @@ from datetime import date
 from typing import Any
 
 import pytest
-from founding import BROKER, INVESTOR, SERVED, founded
+from network_setup import BROKER, INVESTOR, SERVED, founded
 
 from canonical.rules import Rules
-from node.rules.advice import advice_on
-from node.rules.description import lines_of
+from node.rules.description import describe_rules
 from node.rules.document import RulesDocument
-from node.rules.needed_version import version_missing
+from node.rules.lint import lint_rules
+from node.rules.needed_version import find_version_problem
 from node.setup.cards import SetupError
 
 
@@ -32,18 +32,18 @@ def test_it_is_refused_where_no_version_knows_it():
         SetupError, match="needs matching/4, and this network judges by matching/3: leave the key"
     ):
         founded(SERVED, "matching/3", agreeing={"own_figures_first": True})
-    assert "matching is stopped" in (version_missing(rules(), None) or "")
-    assert version_missing(rules(), f"matching/4:{'0' * 64}") is None
-    assert version_missing(Rules(), "matching/1") is None
+    assert "matching is stopped" in (find_version_problem(rules(), None) or "")
+    assert find_version_problem(rules(), f"matching/4:{'0' * 64}") is None
+    assert find_version_problem(Rules(), "matching/1") is None
 
 
 def test_it_is_told_in_words():
     """Only where it holds: other documents read as they did."""
-    told, before = dict(lines_of(rules())), dict(lines_of(Rules()))
+    told, before = dict(describe_rules(rules())), dict(describe_rules(Rules()))
     assert told.keys() - before.keys() == {"agreeing.own_figures_first"}
     head = {"broker": BROKER, "investor": INVESTOR, "version": 2, "from_trade_date": date(2026, 12, 1)}
     odd = RulesDocument.model_validate({**head, "rules": rules(way="affirmation")})
     assert (
         "rules.agreeing.own_figures_first",
         "this has no effect: only one side calculates by these rules",
-    ) in [*advice_on(odd)]
+    ) in [*lint_rules(odd)]

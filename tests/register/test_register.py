@@ -6,43 +6,43 @@ from itertools import permutations
 from typing import Any
 
 import pytest
-from acts import DAY, NEXT_DAY, admit, card, delegate, enact, key, revoke, signed
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from founding import BROKER, INVESTOR, RIVAL, identity_of, keys_of, lei, network
+from governance_acts import DAY, NEXT_DAY, admit, card, delegate, enact, key, revoke, signed
 from hypothesis import given
 from hypothesis import strategies as st
+from network_setup import BROKER, INVESTOR, RIVAL, identity_of, keys_of, lei, network
 
-from node.keys.identity import Identity
+from node.keys.identity import InstitutionIdentity
 from node.network.act import (
-    Act,
     AdmitMember,
+    DestroyDay,
+    GovernanceAct,
     RemoveMember,
     ReplaceIdentity,
     ReplaceMemberKey,
     Revoke,
-    Shred,
 )
 from node.network.network_file import Member, delegation_id
-from node.register.register import ActRefusedError, Register
-from node.sealing.sealing import grant_secret, new_secret, open_grant
+from node.register.state import ActRejectedError, NetworkState
+from node.sealing.cipher import decrypt_grant, grant_secret, new_secret
 
 
 @pytest.fixture
-def register() -> Register:
-    return Register(network())
+def register() -> NetworkState:
+    return NetworkState(network())
 
 
-def refusal(register: Register, sp: str, act: Act, day: datetime.date = DAY) -> str:
+def refusal(register: NetworkState, sp: str, act: GovernanceAct, day: datetime.date = DAY) -> str:
     """Why an act does not count; nothing has changed by it."""
     before = register.digest()
-    with pytest.raises(ActRefusedError) as caught:
+    with pytest.raises(ActRejectedError) as caught:
         register.apply(sp, act, 5, day)
     assert register.digest() == before
     return str(caught.value)
 
 
 @pytest.mark.parametrize("order", list(permutations(["sp1", "sp2", "sp3"])))
-def test_a_vote_takes_effect_when_more_than_half_have_said_so(register: Register, order: tuple[str, ...]):
+def test_a_vote_takes_effect_when_more_than_half_have_said_so(register: NetworkState, order: tuple[str, ...]):
     """Whoever says it first; and what the last one says after that is too late to count."""
     first, second, third = order
     assert not register.apply(first, admit("sp4", 1), 0, DAY)
@@ -53,7 +53,7 @@ def test_a_vote_takes_effect_when_more_than_half_have_said_so(register: Register
     assert register.needed("admit_member") == 3  # of four
 
 
-def test_votes_for_different_content_do_not_add_up(register: Register):
+def test_votes_for_different_content_do_not_add_up(register: NetworkState):
     """A key that somebody has exchanged on the way gets no majority."""
     assert not register.apply("sp1", admit("sp4", 1), 0, DAY)
     assert not register.apply("sp2", admit("sp4", 2), 1, DAY)
@@ -64,7 +64,7 @@ def test_votes_for_different_content_do_not_add_up(register: Register):
     assert register.pending == {}  # the other card has no purpose any more
 
 
-def test_what_holds_holds_from_the_entry_after_the_act(register: Register):
+def test_what_holds_holds_from_the_entry_after_the_act(register: NetworkState):
     enact(register, admit("sp4", 1), delegate(BROKER, "sp4", 1))
     (_, admitted, delegated) = [position for position, _ in register._history]
     assert "sp4" not in register.at(admitted).signing_keys
@@ -74,7 +74,7 @@ def test_what_holds_holds_from_the_entry_after_the_act(register: Register):
     assert register.at(0) == register.genesis
 
 
-def test_a_member_that_leaves_takes_its_votes_and_delegations_along(register: Register):
+def test_a_member_that_leaves_takes_its_votes_and_delegations_along(register: NetworkState):
     enact(register, admit("sp4", 1), admit("sp5", 2), delegate(BROKER, "sp4", 1))
     assert not register.apply("sp4", admit("sp6", 3), 90, DAY)
     assert not register.apply("sp1", admit("sp6", 3), 91, DAY)
@@ -84,7 +84,7 @@ def test_a_member_that_leaves_takes_its_votes_and_delegations_along(register: Re
     assert [voters for _, voters in register.pending.values()] == [("sp1",)]
 
 
-def test_a_vote_that_has_its_majority_because_somebody_left_is_said_once_more(register: Register):
+def test_a_vote_that_has_its_majority_because_somebody_left_is_said_once_more(register: NetworkState):
     """Nothing takes effect by an act that was about something else."""
     enact(register, admit("sp4", 1))
     for sp in ("sp1", "sp2"):
@@ -96,7 +96,7 @@ def test_a_vote_that_has_its_majority_because_somebody_left_is_said_once_more(re
     assert register.is_member("sp5")
 
 
-def test_a_key_is_replaced_and_never_comes_back(register: Register):
+def test_a_key_is_replaced_and_never_comes_back(register: NetworkState):
     """Whoever finds an old key can do nothing with it, under whatever name."""
     old = register.now.members[1].signing_key
     enact(register, ReplaceMemberKey(sp="sp2", signing_key=key(1)))
@@ -108,7 +108,7 @@ def test_a_key_is_replaced_and_never_comes_back(register: Register):
     assert refusal(register, "sp1", AdmitMember(member=Member(sp="sp2", signing_key=key(1)))) == used
 
 
-def test_statements_count_in_the_order_of_their_numbers(register: Register):
+def test_statements_count_in_the_order_of_their_numbers(register: NetworkState):
     """None can be said twice, left out, or said again by whoever has kept it."""
     first, second = delegate(INVESTOR, "sp3", 1), revoke(INVESTOR, "sp3", 2)
     assert refusal(register, "sp1", second) == "the statement has number 2; the next one is 1"
@@ -121,9 +121,9 @@ def test_statements_count_in_the_order_of_their_numbers(register: Register):
     assert register.next_number(BROKER) == 1  # each institution counts for itself
 
 
-def test_an_identity_is_handed_on(register: Register):
+def test_an_identity_is_handed_on(register: NetworkState):
     """From there on the new key speaks for the institution, and the old one no more."""
-    heir = Identity(BROKER, Ed25519PrivateKey.from_private_bytes(b"\x07" * 32))
+    heir = InstitutionIdentity(BROKER, Ed25519PrivateKey.from_private_bytes(b"\x07" * 32))
     enact(register, signed(ReplaceIdentity(institution=BROKER, number=1, identity_key=heir.public_text)))
     by_the_old = "not signed by the institution's identity key, or altered since"
     assert refusal(register, "sp1", delegate(BROKER, "sp3", 2)) == by_the_old
@@ -131,14 +131,14 @@ def test_an_identity_is_handed_on(register: Register):
     assert register.served_by("sp1") == frozenset()
 
 
-def test_a_day_is_destroyed_once_it_is_over(register: Register):
-    shred = signed(Shred(institution=INVESTOR, number=1, day=DAY))
+def test_a_day_is_destroyed_once_it_is_over(register: NetworkState):
+    shred = signed(DestroyDay(institution=INVESTOR, number=1, day=DAY))
     assert refusal(register, "sp1", shred) == "only a day that is over can be destroyed"
     assert register.apply("sp1", shred, 1, NEXT_DAY)
     assert register.shredded == {INVESTOR: (DAY,)}
 
 
-def test_keys_announced_for_a_day_end_with_the_delegation(register: Register):
+def test_keys_announced_for_a_day_end_with_the_delegation(register: NetworkState):
     """Whoever was given other keys may have lost the old ones: nothing more is sealed to those."""
     own = keys_of("sp1").institutions[BROKER]
     of_day = own.days.key(DAY)
@@ -146,30 +146,30 @@ def test_keys_announced_for_a_day_end_with_the_delegation(register: Register):
     assert reads(of_day.private, register, DAY)
     assert reads(own.encryption.private, register, NEXT_DAY)
     enact(register, delegate(BROKER, "sp1", 1, until=NEXT_DAY))
-    assert register.announced(BROKER, "sp1") == {DAY}
+    assert register.announced_days(BROKER, "sp1") == {DAY}
     other = card("sp2", BROKER)
     keys = {"encryption_key": other.encryption_key, "signing_key": other.signing_key}
     enact(register, delegate(BROKER, "sp1", 2, **keys))
-    assert register.announced(BROKER, "sp1") == frozenset()
+    assert register.announced_days(BROKER, "sp1") == frozenset()
     assert not reads(of_day.private, register, DAY)
-    assert register.reader(BROKER, "sp2", DAY) is None
+    assert register.reader_key(BROKER, "sp2", DAY) is None
 
 
-def reads(private: Any, register: Register, day: datetime.date) -> bool:
+def reads(private: Any, register: NetworkState, day: datetime.date) -> bool:
     """Whether the key opens what is sealed to sp1 for the broker's day."""
-    public = register.reader(BROKER, "sp1", day)
+    public = register.reader_key(BROKER, "sp1", day)
     assert public is not None
     grant = grant_secret(new_secret(register.id, BROKER, INVESTOR, day), public)
-    return open_grant(grant, register.id, {BROKER: [private]}) is not None
+    return decrypt_grant(grant, register.id, {BROKER: [private]}) is not None
 
 
-def test_a_delegation_ends_with_its_last_day(register: Register):
+def test_a_delegation_ends_with_its_last_day(register: NetworkState):
     enact(register, delegate(BROKER, "sp3", 1, until=DAY))
-    assert len(register.readers(BROKER, INVESTOR, DAY)) == 3
-    assert len(register.readers(BROKER, INVESTOR, NEXT_DAY)) == 2
+    assert len(register.reader_keys(BROKER, INVESTOR, DAY)) == 3
+    assert len(register.reader_keys(BROKER, INVESTOR, NEXT_DAY)) == 2
 
 
-REFUSED: Mapping[str, tuple[Act, str]] = {
+REFUSED: Mapping[str, tuple[GovernanceAct, str]] = {
     "a member again": (admit("sp3", 1), "sp3 is already a member"),
     "nobody leaves": (RemoveMember(sp="sp9"), "sp9 is not a member"),
     "nobody's key": (ReplaceMemberKey(sp="sp9", signing_key=key(1)), "sp9 is not a member"),
@@ -215,35 +215,35 @@ REFUSED: Mapping[str, tuple[Act, str]] = {
 
 
 @pytest.mark.parametrize("name", REFUSED)
-def test_what_does_not_count_is_told_in_one_sentence(register: Register, name: str):
+def test_what_does_not_count_is_told_in_one_sentence(register: NetworkState, name: str):
     """It changes nothing, and uses up no number."""
     act, told = REFUSED[name]
     assert refusal(register, "sp1", act) == told
     assert register.next_number(BROKER) == 1
 
 
-def test_the_last_member_stays(register: Register):
+def test_the_last_member_stays(register: NetworkState):
     enact(register, RemoveMember(sp="sp3"), RemoveMember(sp="sp2"))
     assert refusal(register, "sp1", RemoveMember(sp="sp1")) == "the last member cannot be removed"
 
 
 SPS = [f"sp{number}" for number in range(1, 7)]
-VOTES: list[Act] = [
+VOTES: list[GovernanceAct] = [
     *(admit(sp, number) for number, sp in enumerate(SPS, 10)),
     *(admit(sp, number) for number, sp in enumerate(SPS, 20)),
     *(RemoveMember(sp=sp) for sp in SPS),
     *(ReplaceMemberKey(sp=sp, signing_key=key(number)) for number, sp in enumerate(SPS, 30)),
 ]
-STATEMENTS: list[Act] = [
+STATEMENTS: list[GovernanceAct] = [
     *(delegate(BROKER, sp, number) for sp in SPS[:4] for number in (1, 2, 3)),
     *(revoke(BROKER, sp, number) for sp in SPS[:4] for number in (1, 2, 3)),
 ]
 
 
 @given(st.lists(st.tuples(st.sampled_from(SPS), st.sampled_from([*VOTES, *STATEMENTS])), max_size=40))
-def test_two_nodes_come_to_the_same_whatever_is_said(said: list[tuple[str, Act]]):
+def test_two_nodes_come_to_the_same_whatever_is_said(said: list[tuple[str, GovernanceAct]]):
     """Refused or not, act for act; and what must hold of a network holds after each."""
-    one, other = Register(network()), Register(network())
+    one, other = NetworkState(network()), NetworkState(network())
     voted: dict[str, set[str]] = {}
     for position, (sp, act) in enumerate(said):
         if not one.is_member(sp):
@@ -260,15 +260,15 @@ def test_two_nodes_come_to_the_same_whatever_is_said(said: list[tuple[str, Act]]
         assert_sound(one)
 
 
-def applied(register: Register, sp: str, act: Act, position: int) -> bool | None:
+def applied(register: NetworkState, sp: str, act: GovernanceAct, position: int) -> bool | None:
     """Whether it is in effect; None where it does not count."""
     try:
         return register.apply(sp, act, position, DAY)
-    except ActRefusedError:
+    except ActRejectedError:
         return None
 
 
-def assert_sound(register: Register) -> None:
+def assert_sound(register: NetworkState) -> None:
     members = register.now.members
     assert members
     assert len({m.signing_key for m in members}) == len({m.sp for m in members}) == len(members)

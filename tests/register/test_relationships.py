@@ -2,22 +2,22 @@
 
 from pathlib import Path
 
-from acts import DAY, signed
-from forging import act, say
-from founding import BROKER, RIVAL, network
+from forged_blocks import act, say
+from governance_acts import DAY, signed
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, RIVAL, network
 from releases import finality, kinds
 from scene import in_folder, outcomes, running
 
-from node.network.act import Relate
-from node.network.network_file import changed
+from node.network.act import StartRelationship
+from node.network.network_file import copy_network
 
 
 async def test_a_relationship_that_begins_while_the_network_runs(tmp_path: Path):
     """Before it, the broker's report is refused at once; after both have said so, trades are confirmed."""
     scene = in_folder(tmp_path, MemoryLedger())
-    strangers = changed(network(), relationships=network().relationships[:1])
+    strangers = copy_network(network(), relationships=network().relationships[:1])
     for node in scene.nodes.values():
         node.network = strangers
     async with running(scene):
@@ -25,7 +25,9 @@ async def test_a_relationship_that_begins_while_the_network_runs(tmp_path: Path)
         await scene.settled()
         assert scene.sp1.rows("SELECT * FROM said") == []
         for lei in (BROKER, RIVAL):
-            said = signed(Relate(institution=lei, number=1, broker=BROKER, investor=RIVAL), network=strangers)
+            said = signed(
+                StartRelationship(institution=lei, number=1, broker=BROKER, investor=RIVAL), network=strangers
+            )
             await say(scene, scene.sp3, act(said))
         await scene.sp1.arrives("broker", report("B-2", investor="RIVLJPJT"))
         await scene.settled()

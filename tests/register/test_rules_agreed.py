@@ -8,23 +8,23 @@ from datetime import date
 from pathlib import Path
 
 import pytest
-from agreeing import agree, agreement, document, sealed
+from access_grants import grants, secrets
 from audits import own
-from forging import delegate, say
-from founding import BROKER, INVESTOR, keys_of, network
-from granting import grants, secrets
+from forged_blocks import delegate, say
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, keys_of, network
 from releases import finality, kinds
+from rule_agreements import agree, agreement, document, sealed
 from scene import Node, Scene, in_folder, outcomes, running
 
 from canonical.rules import Rules
 from node.audit.audit import audit
-from node.audit.keys import AuditKeys, keys_in
+from node.audit.keys import AuditKeys, load_audit_keys
 from node.keys.grantee import create_grantee
-from node.register.rules_history import rules_alarm
-from node.sealing.document import seal_document
-from node.sealing.sealing import grant_secret
+from node.register.rules_history import rules_alarm_key
+from node.sealing.cipher import grant_secret
+from node.sealing.document import encrypt_document
 from node.store.store import STORE_FILE
 
 LONG_AGO = 1_577_836_800_000_000  # the first of 2020: the day of the blocks in which they agree
@@ -105,7 +105,9 @@ async def test_a_node_that_cannot_read_what_was_agreed_judges_nothing_until_it_c
     async with running(scene):
         await traded(scene, 1)
         named = await agree(scene, scene.sp1, LENIENT, TRADE_DATE, ("sp1", BROKER))
-        assert "version 2, that this node cannot read" in scene.sp2.alarms()[rules_alarm(BROKER, INVESTOR)]
+        assert (
+            "version 2, that this node cannot read" in scene.sp2.alarms()[rules_alarm_key(BROKER, INVESTOR)]
+        )
         before = copies(scene.sp2)
         await traded(scene, 2)
         assert finality(scene.sp2) == ["final"] * 2
@@ -118,7 +120,7 @@ async def test_a_node_that_cannot_read_what_was_agreed_judges_nothing_until_it_c
         assert outcomes(scene.sp1) == outcomes(scene.sp2)
         assert kinds(scene.sp1, "broker")[-1] == "agreed"
         assert copies(scene.sp2)["copy"] == 2 * before["copy"] > 0
-        assert rules_alarm(BROKER, INVESTOR) not in scene.sp2.alarms()
+        assert rules_alarm_key(BROKER, INVESTOR) not in scene.sp2.alarms()
 
 
 @pytest.mark.parametrize("documents_first", [True, False])
@@ -152,7 +154,7 @@ async def test_what_is_no_document_of_the_two_is_passed_over(scene: Scene):
         assert len(scene.sp1.rows("SELECT * FROM document")) == 1
         for lei in (BROKER, INVESTOR):  # of rules that hold a day later
             await say(scene, scene.sp1, agreement(lei, other, TRADE_DATE))
-        assert rules_alarm(BROKER, INVESTOR) not in scene.sp1.alarms()  # nothing was ever judged
+        assert rules_alarm_key(BROKER, INVESTOR) not in scene.sp1.alarms()  # nothing was ever judged
         await traded(scene, 1)
         assert outcomes(scene.sp1) == []
 
@@ -167,7 +169,7 @@ async def test_an_audit_replays_by_them(scene: Scene, tmp_path: Path):
         await say(scene, scene.sp1, *(grant_secret(secret, public) for secret in secrets(scene.sp1)))
         blind = await audit(scene.sp1.folder / STORE_FILE, network(), read_by(tmp_path))
         named = document(LENIENT, TRADE_DATE)
-        await say(scene, scene.sp1, seal_document(named, [public]))
+        await say(scene, scene.sp1, encrypt_document(named, [public]))
         whole = await audit(scene.sp1.folder / STORE_FILE, network(), read_by(tmp_path))
         of_side = await audit(scene.sp1.folder / STORE_FILE, network(), own("sp1"))
     for found in (blind, whole, of_side):
@@ -180,4 +182,4 @@ async def test_an_audit_replays_by_them(scene: Scene, tmp_path: Path):
 
 
 def read_by(folder: Path) -> AuditKeys:
-    return keys_in(folder / "reader", None, network())
+    return load_audit_keys(folder / "reader", None, network())

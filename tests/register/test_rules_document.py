@@ -7,12 +7,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from founding import SERVED, founded
+from network_setup import SERVED, founded
 from running_node import as_data, yakujo
 
 from canonical.encoding import canonical_bytes
 from canonical.rules import Rules
-from node.network.loading import read_network
+from node.network.loader import read_network
 from node.rules.document import load_rules
 from node.setup.node_folder import write_toml
 

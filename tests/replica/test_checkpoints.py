@@ -4,14 +4,14 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from forging import act, applied, entries, forged, public_state, queue
-from founding import network
+from forged_blocks import act, applied, entries, forged, public_state, queue
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import network
 from releases import Clock, kinds
 from scene import PACE, Node, Scene, in_folder, running, until
 
-from node.ledger.checkpoint import cosigner, member_cosigned_at, merge_checkpoints, parse_checkpoint
+from node.ledger.checkpoint import cosigner, merge_checkpoints, parse_checkpoint, verify_member_cosignature
 from node.ledger.entry import CheckpointEntry
 from node.network.act import RemoveMember
 from node.recovery.restore import restore_store
@@ -38,7 +38,7 @@ def last_sizes(node: Node) -> dict[str, int]:
 async def restarted(pace: object, *nodes: Node) -> None:
     for node in nodes:
         await node.stop()
-        node.pace = pace  # type: ignore[assignment]  # a Pace
+        node.pace = pace  # type: ignore[assignment]  # a TaskIntervals
         await node.start()
 
 
@@ -79,7 +79,7 @@ async def test_nodes_sign_the_size_that_another_has_signed(scene: Scene):
         keys = dict(network().signing_keys)
         for signature in signatures:
             sp = cosigner(checkpoint, signature)
-            assert member_cosigned_at(checkpoint, signature, sp, keys.pop(sp)) > 0
+            assert verify_member_cosignature(checkpoint, signature, sp, keys.pop(sp)) > 0
         assert keys == {}
 
 

@@ -7,20 +7,20 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from archives import Stopped, begin, founded, traffic
+from archives import StoppedNode, begin, founded, traffic
 from audits import own
-from forging import NOTHING, OTHER_KEY, applied, forged
-from founding import network, opener
+from forged_blocks import NOTHING, OTHER_KEY, applied, forged
 from memory_ledger import MemoryLedger
+from network_setup import network, opener
 from scene import Scene, in_folder, running
 from structlog.testing import capture_logs
 from test_refilling import Stream, starts
 
 from node.audit.audit import audit
 from node.audit.scrub import scrub
-from node.ledger.block import block_digest, left_out
+from node.ledger.block import block_digest, make_placeholder
 from node.recovery.archive import read_archive
-from node.replica import passed_over
+from node.replica import invalid_blocks
 from node.store.store import STORE_FILE, read_store
 
 KEPT = 20_000
@@ -32,7 +32,7 @@ async def test_a_flood_leaves_digests_and_hides_no_other_alarm(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Its order and digests stay, for they are proof; its bytes, lines and alarms end soon."""
-    monkeypatch.setattr(passed_over, "KEPT_BYTES_MAX", KEPT)
+    monkeypatch.setattr(invalid_blocks, "KEPT_BYTES_MAX", KEPT)
     scene: Scene = in_folder(tmp_path, MemoryLedger())
     del scene.nodes["sp2"]
     large = forged("sp2", 1, *(b"\x82\x19\x03\x84\x59\x20\x00" + bytes(0x2000) for _ in range(3)))
@@ -43,7 +43,7 @@ async def test_a_flood_leaves_digests_and_hides_no_other_alarm(
             await applied(scene, *flood, forged("sp2", 1, NOTHING))
             for node in scene.nodes.values():
                 alarms = Counter(key.partition("/")[0] for key in node.alarms())
-                assert alarms == {"block": passed_over.ALARMS_MAX + 1, "two blocks": 1}
+                assert alarms == {"block": invalid_blocks.ALARMS_MAX + 1, "two blocks": 1}
                 query = (
                     "SELECT digest, length(block), fault FROM archive WHERE sequence > ? ORDER BY sequence"
                 )
@@ -67,7 +67,7 @@ def test_a_stream_is_filled_without_the_bytes_of_a_flood(tmp_path: Path) -> None
     blocks = traffic(members.values(), 4)
     at = len(blocks) // 2
     whole = [*blocks[:at], *GARBAGE, *blocks[at:]]
-    short = [*blocks[:at], *(left_out(raw, "malformed") for raw in GARBAGE), *blocks[at:]]
+    short = [*blocks[:at], *(make_placeholder(raw, "malformed") for raw in GARBAGE), *blocks[at:]]
     for sp, kept in (("sp1", short), ("sp2", whole), ("sp3", whole[:5])):
         members[sp].has(kept)
     begin(members, tmp_path / "statement.toml")
@@ -76,7 +76,7 @@ def test_a_stream_is_filled_without_the_bytes_of_a_flood(tmp_path: Path) -> None
     assert [block_digest(raw) for raw in held] == [hashlib.sha256(raw).digest() for raw in whole]
 
 
-async def filled(first: Stopped, *others: Stopped) -> list[bytes]:
+async def filled(first: StoppedNode, *others: StoppedNode) -> list[bytes]:
     """A new stream that the first has filled, and with which the others then go on."""
     stream = Stream()
     await starts(stream, first)

@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 
 import pytest
-from forging import (
+from forged_blocks import (
     NOTHING,
     OTHER_KEY,
     applied,
@@ -15,9 +15,9 @@ from forging import (
     forged,
     public_state,
 )
-from founding import BROKER, INVESTOR, RIVAL, network
 from memory_ledger import MemoryLedger
 from messages import report
+from network_setup import BROKER, INVESTOR, RIVAL, network
 from scene import Node, Scene, first_answers, in_folder, outcomes, running, until
 
 from canonical.encoding import canonical_bytes
@@ -28,7 +28,7 @@ from node.ledger.block import open_block
 from node.ledger.entry import Entry, EntryKind, SealedEntry
 from node.ledger.ledger import LedgerGapError
 from node.publishing.publisher import ForeignBlockError
-from node.sealing.sealing import seal
+from node.sealing.cipher import encrypt_entry
 
 
 @pytest.fixture
@@ -121,7 +121,7 @@ async def test_a_submission_that_may_not_be_is_passed_over(scene: Scene, fault: 
     """An SP that knows the day secret can still neither speak for others nor say what they could not read."""
     secret = day_secret()
     async with running(scene):
-        await applied(scene, forged("sp2", 1, for_both(secret), seal(secret, "sp2", MISUSED[fault])))
+        await applied(scene, forged("sp2", 1, for_both(secret), encrypt_entry(secret, "sp2", MISUSED[fault])))
         (position,) = [one.position for one in entries(scene.sp1) if is_submission(one.entry)]
         assert scene.sp1.rows("SELECT position, sender, fault FROM said") == [(position, "", fault)]
         assert scene.sp3.rows("SELECT * FROM said") == []
@@ -134,7 +134,7 @@ async def test_a_sealed_entry_of_another_sp_is_passed_over(scene: Scene):
     """Copied into another SP's block, what was sealed does not open: nobody can say it again as his own."""
     secret = day_secret()
     async with running(scene):
-        copied = seal(secret, "sp1", cancellation(INVESTOR))
+        copied = encrypt_entry(secret, "sp1", cancellation(INVESTOR))
         await applied(scene, forged("sp2", 1, for_both(secret), copied))
         assert scene.sp1.rows("SELECT key_id FROM day_key") == [(secret.key_id,)]
         assert scene.sp1.rows("SELECT * FROM said") == []

@@ -6,20 +6,20 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from beside import seen
-from forging import entries, public_state
+from forged_blocks import entries, public_state
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from releases import finality, kinds
 from scene import Node, Scene, digest, first_answers, in_folder, outcomes, running, until
+from store_reader import seen
 
-from node.inspection.status import NodeStatus, status_of
+from node.inspection.status import NodeStatus, read_node_status
 from node.ledger.entry import KeyEntry
-from node.publishing.origins import Origins
+from node.publishing.origins import OriginRecorder
 from node.publishing.publisher import ForeignBlockError
 from node.recovery.restore import restore_store
 from node.register.ledger_time import machine_clock
-from node.replica.assembly import today_by
+from node.replica.assembly import make_business_date_clock
 from node.store.store import STORE_FILE, close_store, open_store
 
 
@@ -110,8 +110,8 @@ async def test_an_empty_store_is_not_taken_for_a_restored_one(scene: Scene):
 
 async def test_an_open_trade_is_told_when_it_matches(scene: Scene, monkeypatch: pytest.MonkeyPatch):
     """Also after the next start, and where an earlier release has not told the ledger who has sent it."""
-    monkeypatch.setattr(Origins, "entries", lambda *_: [])
-    today = today_by(scene.sp1.network, machine_clock)()
+    monkeypatch.setattr(OriginRecorder, "build_entries", lambda *_: [])
+    today = make_business_date_clock(scene.sp1.network, machine_clock)()
     for node in scene.nodes.values():
         node.today = today
     async with running(scene):
@@ -135,7 +135,7 @@ async def test_an_open_trade_is_told_when_it_matches(scene: Scene, monkeypatch: 
 
 def status(node: Node) -> NodeStatus:
     with seen(node) as view:
-        return status_of(view)
+        return read_node_status(view)
 
 
 async def test_what_was_rejected_stays_rejected(scene: Scene):
@@ -181,7 +181,7 @@ async def test_a_part_that_was_lost_on_its_way_is_read_alone(scene: Scene):
 async def test_only_who_has_sent_a_message_is_answered(tmp_path: Path):
     """An institution's other client hears nothing of it when the store is restored whole."""
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["investor", "json"]})
-    today = today_by(scene.sp1.network, machine_clock)()
+    today = make_business_date_clock(scene.sp1.network, machine_clock)()
     for node in scene.nodes.values():
         node.today = today
     async with running(scene):

@@ -7,27 +7,27 @@ from datetime import date, timedelta
 from pathlib import Path
 
 import pytest
-from beside import seen
-from forging import act, applied, entries, forged, public_state, queue, say, stated
-from founding import BROKER, INVESTOR, RIVAL, client, identity_of, keys_of
-from line import Line
+from forged_blocks import act, applied, entries, forged, public_state, queue, say, stated
+from ledger_connection import LedgerConnection
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, RIVAL, client, identity_of, keys_of
 from releases import finality, kinds
 from scene import FROM_ACTS, Node, Scene, in_folder, outcomes, running, until
+from store_reader import seen
 from test_parts import fund, head
 
 from node.inspection.trades import list_trades
 from node.keys.identity import sign_statement
 from node.ledger.entry import ActEntry, KeyEntry, SealedEntry
-from node.network.act import Shred
+from node.network.act import DestroyDay
 from node.publishing.publisher import RESTORING
 from node.recovery.restore import restore_store
-from node.register.register import Register
+from node.register.state import NetworkState
 from node.replica.shredding import Shredding
-from node.sealing.sealing import new_secret, seal_secret
-from node.sheets.kept import keep, kept
+from node.sealing.cipher import encrypt_secret, new_secret
 from node.sheets.preview import Upload
+from node.sheets.storage import load_upload, save_upload
 
 OLD = date(2020, 1, 6)  # before any day on which these tests may run
 CLEAR = ("said", "outcome", "reference")
@@ -42,7 +42,7 @@ def scene(tmp_path: Path) -> Scene:
 
 
 def shred(lei: str, day: date = OLD, number: int = 1) -> ActEntry:
-    return stated(Shred(institution=lei, number=number, day=day), identity_of(lei))
+    return stated(DestroyDay(institution=lei, number=number, day=day), identity_of(lei))
 
 
 async def traded(scene: Scene, number: int) -> None:
@@ -107,10 +107,10 @@ async def test_uploads_are_deleted_by_the_clock_and_with_a_destroyed_day(scene: 
     folder = scene.sp2.folder
     uploads = ((INVESTOR, "new.csv"), (RIVAL, "new.csv"), (RIVAL, "old.csv"))
     own, other, old = (
-        folder / "lists" / lei / keep(folder, lei, Upload(name, b"a,b")) for lei, name in uploads
+        folder / "lists" / lei / save_upload(folder, lei, Upload(name, b"a,b")) for lei, name in uploads
     )
     os.utime(old, (0, time.time() - 86_401))
-    assert kept(folder, RIVAL, old.name) is None
+    assert load_upload(folder, RIVAL, old.name) is None
     async with running(scene):
         await until(lambda: not old.exists())
         await traded(scene, 0)
@@ -146,7 +146,7 @@ async def test_trades_go_on_after_a_day_was_destroyed(scene: Scene):
 
 async def test_what_waits_to_be_attested_when_its_day_is_destroyed_stops_nobody(scene: Scene):
     """The node's own words about the day are on their way while the order is given."""
-    line = scene.sp2.ledger = Line(scene.ledger)
+    line = scene.sp2.ledger = LedgerConnection(scene.ledger)
     async with running(scene):
         await traded(scene, 0)
         line.is_cut = True
@@ -183,7 +183,7 @@ async def test_a_node_that_is_restored_after_a_day_was_destroyed_goes_on(scene: 
         shutil.rmtree(scene.sp2.folder)
         restore_store(scene.sp2.folder)
         whole = keys_of("sp2")
-        scene.sp2.keys = whole.with_days(INVESTOR, whole.institutions[INVESTOR].days.destroyed(OLD))
+        scene.sp2.keys = whole.with_days(INVESTOR, whole.institutions[INVESTOR].days.without_day(OLD))
         await scene.sp2.start()
         await scene.settled()
         await traded(scene, 3)
@@ -216,14 +216,14 @@ async def test_a_destroyed_day_parts_nobody_from_the_others(tmp_path: Path):
         await scene.sp3.arrives("broker", report("BROKERS-0"))
         await scene.settled()
         scene.sp2.today = scene.sp3.today = OLD + timedelta(days=1)
-        shredding = Shred(institution=INVESTOR, number=1, day=OLD)
-        signature = sign_statement(identity_of(INVESTOR).signing, shredding.signed(network.id.hex()))
+        shredding = DestroyDay(institution=INVESTOR, number=1, day=OLD)
+        signature = sign_statement(identity_of(INVESTOR).signing, shredding.bytes_to_sign(network.id.hex()))
         await say(scene, scene.sp2, act(shredding.model_copy(update={"signature": signature})))
         await until(lambda: scene.sp2.rows(f"SELECT in_effect {FROM_ACTS}") == [(1,)])
         nothing = KeyEntry(1, b"\x01" * 32, OLD, (bytes(1392),) * 4)
-        readers = Register(network).readers(BROKER, INVESTOR, OLD)
+        readers = NetworkState(network).reader_keys(BROKER, INVESTOR, OLD)
         false = new_secret(network.id, BROKER, INVESTOR, OLD + timedelta(days=1), nothing.key_id, acts=1)
-        await applied(scene, forged("sp1", 1, nothing, seal_secret(false, readers), network_id=network.id))
+        await applied(scene, forged("sp1", 1, nothing, encrypt_secret(false, readers), network_id=network.id))
         await scene.sp2.arrives("investor", file(block("INVESTORS-1", order="BROKERS-1")))
         await scene.sp3.arrives("broker", report("BROKERS-1"))
         await scene.settled()
@@ -240,7 +240,7 @@ async def restored(node: Node, *destroyed: date) -> None:
     for lei, own in keys_of(node.sp).institutions.items():
         days = own.days
         for day in destroyed:
-            days = days.destroyed(day)
+            days = days.without_day(day)
         node.keys = node.keys.with_days(lei, days)
     await node.start()
     await until(lambda: not node.rows("SELECT * FROM setting WHERE name = ?", RESTORING))

@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 from typing import Any
 
-from api_scene import Serving
+from api_scene import ApiDaemon
 from conversations import CHANGING, status_at_rest
 from running_node import free_ports, until
 from test_docs import execute, move_ports
@@ -26,7 +26,7 @@ def typed(page: str, folder: Path) -> tuple[str, list[str]]:
     move_ports(trial, first)
     execute("yakujo check trial", folder)
     printed, written, end = [], [], 0
-    with Serving(trial, port=first + 3):
+    with ApiDaemon(trial, port=first + 3):
         for language, text, block in ((block[1], block[2], block) for block in blocks):
             if language == "sh":
                 printed.append(execute(at(first, text), folder))

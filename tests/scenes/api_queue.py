@@ -8,23 +8,23 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from founding import network
+from network_setup import network
 
 from adapters.link import Delivery
 from adapters.messages import CodedText
 from node.api.mailbox import NodeMailbox
-from node.api.questions import Questions
-from node.outbound.due import ANSWER
+from node.api.query_runner import QueryRunner
+from node.outbound.pending_delivery import ANSWER
 from node.setup.settings import ExternalLedger, NodeSettings
 from node.store.alarms import raise_alarm
 from node.store.delivery_table import queue_again
 from node.store.store import STORE_FILE, Store
 
 
-class Queue:
+class ApiQueue:
     """A test store with a delivery queue, and the API mailbox that serves it."""
 
-    def __init__(self, store: Store, questions: Questions) -> None:
+    def __init__(self, store: Store, questions: QueryRunner) -> None:
         self._store = store
         self.questions = questions
         self.changed = asyncio.Event()
@@ -51,13 +51,13 @@ class Queue:
 
 
 @asynccontextmanager
-async def opened(folder: Path) -> AsyncIterator[Queue]:
+async def opened(folder: Path) -> AsyncIterator[ApiQueue]:
     """An empty one."""
     nowhere = ExternalLedger(kind="external", servers=("-",), user="-", password_file=folder / "-")
     settings = NodeSettings(sp="sp1", data_folder=folder, ledger=nowhere)
     async with Store(folder / STORE_FILE) as store:
-        with Questions(settings, network(), 2, 10.0) as questions:
-            yield Queue(store, questions)
+        with QueryRunner(settings, network(), 2, 10.0) as questions:
+            yield ApiQueue(store, questions)
 
 
 def _add(connection: sqlite3.Connection, ids: tuple[str, ...], client: str, kind: str) -> None:

@@ -4,20 +4,20 @@ import asyncio
 from pathlib import Path
 from typing import Any
 
-from founding import network
+from network_setup import network
 
-from adapters.links.http.access import Access
+from adapters.links.http.access import TokenAuthenticator
 from adapters.links.http.call import Route
 from adapters.links.http.limits import HttpLimits
 from adapters.links.http.link import HttpLink, HttpSettings
-from adapters.links.http.server import Listening
-from node.api.acts import Acting
-from node.api.events import Following
+from adapters.links.http.server import ListenAddress
+from node.api.actions import ActionEndpoints
+from node.api.endpoints import build_routes
+from node.api.events import EventEndpoint
 from node.api.mailbox import NodeMailbox
-from node.api.questions import Questions
-from node.api.routes import Reading
-from node.api.served import routes_of
-from node.desk.desk import Desk
+from node.api.query_runner import QueryRunner
+from node.api.routes import QueryEndpoints
+from node.desk.dispatcher import ActionDispatcher
 from node.setup.settings import ExternalLedger, NodeSettings
 from node.store.store import Store
 
@@ -26,14 +26,14 @@ def registered(folder: Path) -> tuple[Route, ...]:
     """All routes that a node serves. folder: an empty one."""
     nowhere = ExternalLedger(kind="external", servers=("-",), user="-", password_file=folder)
     settings = NodeSettings(sp="sp1", data_folder=folder, ledger=nowhere)
-    with Questions(settings, network(), 1, 1.0) as questions:
+    with QueryRunner(settings, network(), 1, 1.0) as questions:
         mailbox = NodeMailbox(
             {}, _no_reader, Store(folder / "s"), questions, closed=lambda: None, changed=asyncio.Event()
         )
-        http = HttpSettings(Listening("127.0.0.1", 1), Access(()), HttpLimits(), 1)
-        reading = Reading(questions, {}.get, 1.0).served()
-        acting = Acting(questions, Desk(settings, network()), 1.0).served()
-        read = routes_of((Following(questions, mailbox, dict).served(), *acting, *reading), dict)
+        http = HttpSettings(ListenAddress("127.0.0.1", 1), TokenAuthenticator(()), HttpLimits(), 1)
+        reading = QueryEndpoints(questions, {}.get, 1.0).endpoints()
+        acting = ActionEndpoints(questions, ActionDispatcher(settings, network()), 1.0).endpoints()
+        read = build_routes((EventEndpoint(questions, mailbox, dict).endpoint(), *acting, *reading), dict)
         return HttpLink(http, mailbox, read).routes
 
 

@@ -18,8 +18,8 @@ import tomli_w
 from json_schema import faults
 from running_node import PATIENCE_SECONDS, Daemon, free_ports, yakujo
 
-from node.api.document import openapi
-from node.setup.shipped import shared_folder
+from node.api.document import build_openapi
+from node.setup.package_data import shared_folder
 
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
 OTHER = "YAKUJOTRIALOTHERS088"  # another asset manager, of the same service provider
@@ -103,7 +103,7 @@ class ApiClient:
 @cache
 def published() -> dict[str, Any]:
     """The OpenAPI document."""
-    return openapi()
+    return build_openapi()
 
 
 def assert_as_published(method: str, path: str, reply: Reply) -> None:
@@ -132,13 +132,13 @@ class ApiNode:
     other: ApiClient
     stranger: ApiClient
 
-    def daemon(self) -> "Serving":
+    def daemon(self) -> "ApiDaemon":
         """Its daemon, for use with `with`."""
-        return Serving(self.folder, port=self.port)
+        return ApiDaemon(self.folder, port=self.port)
 
 
 @dataclass
-class Serving(Daemon):
+class ApiDaemon(Daemon):
     """A daemon that counts as running only once its API is up too."""
 
     port: int = 0

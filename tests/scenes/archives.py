@@ -11,26 +11,26 @@ import tomli_w
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from node.keys.files import load_keys
-from node.ledger.block import Block, BlockInvalidError, archived_block, block_digest, sign_block
+from node.ledger.block import Block, BlockInvalidError, block_digest, parse_archived_block, sign_block
 from node.ledger.entry import ActEntry, EntryInvalidError, decode_entry, encode_entry
 from node.ledger.tree import append, entry_leaf, root
-from node.network.act import Act, encode_act
+from node.network.act import GovernanceAct, encode_act
 from node.network.network_file import Network
 from node.recovery.generation import Generation
-from node.recovery.rebuild import enter, propose, sign
+from node.recovery.rebuild import adopt_generation, propose_generation, sign_generation
 from node.replica.replica import head
 from node.setup.cards import make_member
-from node.setup.founding import found_alone
+from node.setup.genesis import create_signed_network
 from node.setup.node_folder import NETWORK_FILE, write_toml
 from node.setup.settings import EmbeddedLedger, NodeSettings
-from node.store.store import STORE_FILE, close_store, keep_setting, open_store
+from node.store.store import STORE_FILE, close_store, open_store, save_setting
 
 PASSED_OVER = b"no block at all"
 ROUNDS = 15
 
 
 @dataclass
-class Stopped:
+class StoppedNode:
     """The files of a member's node that is not running. folder: has keys/ and network.toml."""
 
     sp: str
@@ -67,7 +67,7 @@ class Stopped:
         self.seq += 1
         return sign_block(Block(1, self.network.id, self.sp, self.seq, self.seq, entries), self.key)
 
-    def says(self, act: Act) -> bytes:
+    def says(self, act: GovernanceAct) -> bytes:
         """Its next block, with an act alone."""
         return self.block(encode_entry(ActEntry(encode_act(act))))
 
@@ -105,12 +105,12 @@ def _archive(connection: sqlite3.Connection, raw: bytes) -> None:
         leaves = [entry_leaf(block.sp, block.seq, number, one) for number, one in enumerate(block.entries)]
         size = append(connection, at.size, leaves)
         _note_acts(connection, at.size, block)
-    keep_setting(connection, "head", f"{at.sequence + 1} {size} {root(connection, size).hex()}")
+    save_setting(connection, "head", f"{at.sequence + 1} {size} {root(connection, size).hex()}")
 
 
 def _opened(raw: bytes) -> Block | None:
     try:
-        return archived_block(raw)
+        return parse_archived_block(raw)
     except BlockInvalidError:
         return None
 
@@ -124,17 +124,17 @@ def _note_acts(connection: sqlite3.Connection, first: int, block: Block) -> None
                 connection.execute("INSERT INTO act VALUES (?, ?, ?, ?, 1, NULL)", row)
 
 
-def founded(folder: Path, *names: str, plan_name: str = "stopped") -> dict[str, Stopped]:
+def founded(folder: Path, *names: str, plan_name: str = "stopped") -> dict[str, StoppedNode]:
     """Members of a network, each in a folder of its own, with nothing archived yet."""
     cards = [make_member(folder / sp, sp, [], None) for sp in names]
     founders = {sp: load_keys(folder / sp / "keys", None).signing for sp in names}
-    network = found_alone({"name": plan_name, "replicas": 3}, cards, [], founders)
+    network = create_signed_network({"name": plan_name, "replicas": 3}, cards, [], founders)
     for sp in names:
         write_toml(folder / sp / NETWORK_FILE, network)
-    return {sp: Stopped(sp, folder / sp, network) for sp in names}
+    return {sp: StoppedNode(sp, folder / sp, network) for sp in names}
 
 
-def traffic(members: Iterable[Stopped], rounds: int) -> list[bytes]:
+def traffic(members: Iterable[StoppedNode], rounds: int) -> list[bytes]:
     """Blocks of all members in turn, of one to three entries, with one that was passed over in between."""
     made = list[bytes]()
     for number in range(rounds):
@@ -145,19 +145,19 @@ def traffic(members: Iterable[Stopped], rounds: int) -> list[bytes]:
     return made
 
 
-def have(members: dict[str, Stopped], blocks: list[bytes]) -> None:
+def have(members: dict[str, StoppedNode], blocks: list[bytes]) -> None:
     """Archive the same at all of them."""
     for member in members.values():
         member.has(blocks)
 
 
-def begin(members: dict[str, Stopped], file: Path) -> None:
+def begin(members: dict[str, StoppedNode], file: Path) -> None:
     """Propose at the first, sign at the second, enter at all."""
     first, second, *_ = members.values()
-    propose(first.settings, file)
-    sign(second.settings, file)
+    propose_generation(first.settings, file)
+    sign_generation(second.settings, file)
     for member in members.values():
-        enter(member.settings, file)
+        adopt_generation(member.settings, file)
 
 
 def alter(file: Path, *place: str | int, value: object) -> None:

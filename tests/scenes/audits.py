@@ -7,10 +7,10 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from forging import NOTHING, OTHER_KEY, applied, delegate, forged, say
-from founding import INVESTOR, RIVAL, keys_of, network
+from forged_blocks import NOTHING, OTHER_KEY, applied, delegate, forged, say
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import INVESTOR, RIVAL, keys_of, network
 from scene import Scene, in_folder, running
 
 from node.audit.audit import audit

@@ -35,7 +35,7 @@ async def signed_in(browser: Browser, page: Page, name: str, **context: Any) -> 
     own = await browser.new_context(base_url=f"http://127.0.0.1:{page.port}", **context)
     tab, complaints = await own.new_page(), list[str]()
     tab.on("pageerror", lambda error: complaints.append(str(error)))
-    await tab.goto(f"/sign-in/{page.sign_ins.address_for(name)}")
+    await tab.goto(f"/sign-in/{page.sign_ins.create_link(name)}")
     await tab.wait_for_url("/")
     yield tab
     await own.close()

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from founding import client, network
+from network_setup import client, network
 
 from node.clients.client import Client
 from node.setup.settings import ClientSettings

@@ -6,9 +6,9 @@ import sqlite3
 from contextlib import closing
 from pathlib import Path
 
-from node.store.seal import seal_of, wal_of
-from node.store.sqlite_pages import PAGE_BYTES, Pages
-from node.store.sqlite_rows import Leaf, leaves
+from node.store.seal import seal_path, wal_path
+from node.store.sqlite_pages import PAGE_BYTES, PageReader
+from node.store.sqlite_rows import LeafPage, iter_leaves
 from node.store.store import STORE_FILE, close_store, open_store
 
 
@@ -73,7 +73,7 @@ def killed_store(folder: Path, *batches: int) -> Path:
         connection.execute("PRAGMA wal_autocheckpoint = 0")
         for before, last in zip((0, *batches), batches, strict=False):
             fill(connection, before + 1, last)
-        for file in (running / STORE_FILE, wal_of(running / STORE_FILE)):
+        for file in (running / STORE_FILE, wal_path(running / STORE_FILE)):
             shutil.copy(file, folder)
     return folder / STORE_FILE
 
@@ -98,8 +98,8 @@ def leaf_pages(path: Path, table: str) -> list[int]:
     with closing(sqlite3.connect(path)) as connection:
         query = "SELECT rootpage FROM sqlite_master WHERE name = ?"
         ((root,),) = connection.execute(query, (table,)).fetchall()
-    with Pages(path) as pages:
-        return [at.number for at in leaves(pages, root) if isinstance(at, Leaf)]
+    with PageReader(path) as pages:
+        return [at.number for at in iter_leaves(pages, root) if isinstance(at, LeafPage)]
 
 
 def flip_in_table(path: Path, table: str, content: bytes) -> None:
@@ -126,7 +126,7 @@ def cut(path: Path, count: int) -> None:
 def copied(store: Path, folder: Path) -> Path:
     """A copy of a store and what lies beside it."""
     folder.mkdir(exist_ok=True)
-    for file in (store, seal_of(store), wal_of(store)):
+    for file in (store, seal_path(store), wal_path(store)):
         if file.exists():
             shutil.copy(file, folder)
     return folder / store.name

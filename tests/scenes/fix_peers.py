@@ -11,17 +11,17 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Literal
 
-from adapters.link import Arrival, ClientAwayError, Delivery, LargeFile, Oversized
+from adapters.link import Arrival, ClientUnreachableError, Delivery, LargeFile, OversizedInput
 from adapters.links.fix.link import EngineReject, FixLink
 from adapters.links.fix.settings import FixSession
-from node.trials.ports import ports_in_a_row
+from node.trials.ports import claim_ports
 
 PATIENCE_SECONDS = 50.0
 
 
 def free_port() -> int:
     """A port that nobody listens on, and that no other test is given."""
-    return ports_in_a_row(1).start
+    return claim_ports(1).start
 
 
 def fix_text(*fields: tuple[int, str | bytes], begin: str = "FIX.4.4") -> bytes:
@@ -93,15 +93,15 @@ class Inbox:
         """A link hands over a message."""
         self.arrivals.append(arrival)
 
-    async def refused_by_engine(self, client: str, raw: bytes, reject: bytes) -> None:
+    async def record_engine_reject(self, client: str, raw: bytes, reject: bytes) -> None:
         """A link hands over what the engine rejected."""
         self.rejects.append((client, raw, reject))
 
-    async def refused_unread(self, oversized: Oversized) -> None:
+    async def reject_oversized(self, oversized: OversizedInput) -> None:
         """Nothing is too large for these tests."""
         raise AssertionError(oversized)
 
-    async def taken_in_sections(self, large: LargeFile) -> bool:
+    async def ingest_in_sections(self, large: LargeFile) -> bool:
         """Sessions carry no files."""
         raise AssertionError(large)
 
@@ -115,7 +115,7 @@ async def running(
     sessions: list[FixSession], state: Path, inbox: Inbox, reject: EngineReject | None = None, **more: int
 ) -> AsyncIterator[FixLink]:
     """A link that runs for the length of the block."""
-    link = FixLink(sessions, state, on_engine_reject=reject or inbox.refused_by_engine, **more)
+    link = FixLink(sessions, state, on_engine_reject=reject or inbox.record_engine_reject, **more)
     task = asyncio.create_task(link.run(inbox.receive))
     try:
         yield link
@@ -131,7 +131,7 @@ async def deliver(link: FixLink, client: str, name: str, raw: bytes) -> None:
     while True:
         try:
             return await link.send(Delivery(name, client, "result", raw))
-        except ClientAwayError:
+        except ClientUnreachableError:
             await asyncio.sleep(0.02)
 
 

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from adapters.formats.fix.dictionary import installed
+from adapters.formats.fix.dictionary import get_installed_path
 
 VALIDATED = True  # length and checksum too
 
@@ -13,7 +13,7 @@ VALIDATED = True  # length and checksum too
 @cache
 def standard(version: str) -> Any:
     """The data dictionary of a client's stock engine."""
-    return pytest.importorskip("quickfix").DataDictionary(str(installed(version)))
+    return pytest.importorskip("quickfix").DataDictionary(str(get_installed_path(version)))
 
 
 def assert_valid(version: str, piece: bytes) -> None:

@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from adapters.link import Arrival, Oversized, Receive
+from adapters.link import Arrival, OversizedInput, Receive
 from adapters.links.folder.link import FolderLink
 from adapters.links.folder.settings import FolderClient
 
@@ -25,11 +25,11 @@ def drop(client: FolderClient, name: str, content: bytes) -> None:
     unfinished.rename(client.in_folder / name)
 
 
-async def never_too_large(oversized: Oversized) -> None:
+async def never_too_large(oversized: OversizedInput) -> None:
     raise AssertionError(oversized)
 
 
-class Store:
+class FakeInbox:
     """An in-memory stand-in for the daemon that records incoming files."""
 
     def __init__(self) -> None:

@@ -9,16 +9,16 @@ from typing import Any
 
 from running_node import free_ports
 
-from adapters.links.http.access import Access, Account, new_token, token_digest
-from adapters.links.http.call import Call, Reply, Route
+from adapters.links.http.access import ApiAccount, TokenAuthenticator, generate_token, token_digest
+from adapters.links.http.call import HttpRequest, HttpResponse, Route
 from adapters.links.http.limits import HttpLimits
-from adapters.links.http.server import HttpServer, Listening
-from adapters.links.http.streams import EVENT_STREAM, event
+from adapters.links.http.server import HttpServer, ListenAddress
+from adapters.links.http.streams import EVENT_STREAM, encode_event
 
-ALICE, BOB = new_token(), new_token()
+ALICE, BOB = generate_token(), generate_token()
 ACCOUNTS = (
-    Account("alice", (token_digest(new_token()), token_digest(ALICE))),
-    Account("bob", (token_digest(BOB),)),
+    ApiAccount("alice", (token_digest(generate_token()), token_digest(ALICE))),
+    ApiAccount("bob", (token_digest(BOB),)),
 )
 SECONDS_MAX = 20
 
@@ -31,32 +31,32 @@ class Handlers:
         self.waiting = 0
         self.events, self.following = 1, 0
 
-    async def who(self, call: Call) -> Reply:
+    async def who(self, call: HttpRequest) -> HttpResponse:
         """Tell who asks."""
-        return Reply(200, json.dumps({"client": call.client, "bytes": len(call.body)}).encode())
+        return HttpResponse(200, json.dumps({"client": call.client, "bytes": len(call.body)}).encode())
 
-    async def wait(self, _: Call) -> Reply:
+    async def wait(self, _: HttpRequest) -> HttpResponse:
         """Reply when the test says so."""
         self.waiting += 1
         await self.go_on.wait()
-        return Reply(200, b"{}")
+        return HttpResponse(200, b"{}")
 
-    async def follow(self, _: Call) -> Reply:
+    async def follow(self, _: HttpRequest) -> HttpResponse:
         """Events: one that is large, as often as the test says, and then nothing."""
-        return Reply(200, b"", EVENT_STREAM, events=self._events())
+        return HttpResponse(200, b"", EVENT_STREAM, events=self._events())
 
     async def _events(self) -> AsyncGenerator[bytes, None]:
         self.following += 1
         try:
             for number in range(self.events):
-                yield event("answer", b"x" * 100_000, str(number))
+                yield encode_event("answer", b"x" * 100_000, str(number))
             await asyncio.get_running_loop().create_future()
         finally:
             self.following -= 1
 
-    async def fail(self, call: Call) -> Reply:
+    async def fail(self, call: HttpRequest) -> HttpResponse:
         """Break, as only a fault can."""
-        raise RuntimeError(f"the request said {call.asked}")
+        raise RuntimeError(f"the request said {call.query}")
 
     def routes(self) -> tuple[Route, ...]:
         """All of them."""
@@ -121,7 +121,10 @@ async def serving(limits: HttpLimits | None = None, **tls: Any) -> AsyncIterator
     """One that runs, on loopback. tls: its certificate and key."""
     handlers, port = Handlers(), free_ports(1)
     server = HttpServer(
-        Listening("127.0.0.1", port, **tls), Access(ACCOUNTS), handlers.routes(), limits or HttpLimits()
+        ListenAddress("127.0.0.1", port, **tls),
+        TokenAuthenticator(ACCOUNTS),
+        handlers.routes(),
+        limits or HttpLimits(),
     )
     task = asyncio.create_task(server.run())
     try:

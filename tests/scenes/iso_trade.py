@@ -2,7 +2,7 @@
 
 from mapping_scene import codec, given_for, mapping
 
-from adapters.mapping.mapping import LEFT, Complete, Read, read
+from adapters.mapping.mapping import LEFT, Completer, MappingResult, read_native
 
 NAME = "iso20022/setr.027"
 COMMISSION = "<ExctgBrkrAmt><Amt Ccy='JPY'>300</Amt></ExctgBrkrAmt>"
@@ -42,7 +42,7 @@ def text_of(**parts: str) -> str:
     return TEXT.format(**{**PLAIN, **parts})
 
 
-def trade(complete: Complete = LEFT, own: str = "", **parts: str) -> Read:
+def trade(complete: Completer = LEFT, own: str = "", **parts: str) -> MappingResult:
     """What it says. own: who sends it."""
     given = given_for(NAME) | ({"@sender": own} if own else {})
-    return read(mapping(NAME), codec(NAME).decode(text_of(**parts).encode()), given, complete)
+    return read_native(mapping(NAME), codec(NAME).decode(text_of(**parts).encode()), given, complete)

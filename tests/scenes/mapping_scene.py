@@ -6,9 +6,18 @@ from pathlib import Path
 from typing import Any
 
 from adapters.catalog import FORMATS
-from adapters.format import Decoded, FormatSettings
+from adapters.format import FormatSettings, NativeMessage
 from adapters.mapping.file import MappingFile, load_mapping
-from adapters.mapping.mapping import BROKER, COUNTERPARTY, INVESTOR, RAW, SENDER, ZONE, Read, read
+from adapters.mapping.mapping import (
+    BROKER,
+    COUNTERPARTY,
+    INVESTOR,
+    RAW,
+    SENDER,
+    ZONE,
+    MappingResult,
+    read_native,
+)
 
 TESTS = Path(__file__).parent.parent
 MAPPINGS = TESTS.parent / "mappings"
@@ -68,20 +77,22 @@ def given_for(name: str) -> dict[str, str]:
     return GIVEN if looks_up else {key: value for key, value in GIVEN.items() if key != COUNTERPARTY}
 
 
-def said(name: str, raw: bytes) -> list[Read]:
+def said(name: str, raw: bytes) -> list[MappingResult]:
     """What the shipped mapping `name` reads in a client's bytes."""
-    decoded: tuple[Decoded, ...] = codec(name).decode(raw)
+    decoded: tuple[NativeMessage, ...] = codec(name).decode(raw)
     rule, given = mapping(name), given_for(name)
     if rule.parts is not None:
-        return [read(rule, decoded, given)]
-    return [read(rule, (one,), given) for one in decoded]
+        return [read_native(rule, decoded, given)]
+    return [read_native(rule, (one,), given) for one in decoded]
 
 
-def written_bytes(name: str, messages: tuple[Decoded, ...]) -> list[bytes]:
+def written_bytes(name: str, messages: tuple[NativeMessage, ...]) -> list[bytes]:
     """What goes out to the client: one piece for a file, one for each message that is carried alone."""
     if not settings_of(name).carried_alone:
         return [codec(name).encode(messages)]
-    return [codec(name).encode([Decoded(one.message, {**FIX_HEADER, **one.fields})]) for one in messages]
+    return [
+        codec(name).encode([NativeMessage(one.message, {**FIX_HEADER, **one.fields})]) for one in messages
+    ]
 
 
 SAMPLES = Path(__file__).parent.parent / "golden" / "mapping" / "read"

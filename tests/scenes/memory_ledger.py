@@ -5,7 +5,7 @@ from collections.abc import AsyncGenerator
 from dataclasses import dataclass
 from random import Random
 
-from node.ledger.ledger import Answerer, Finding, LedgerGapError, LedgerUnavailableError
+from node.ledger.ledger import LedgerFinding, LedgerGapError, LedgerUnavailableError, PeerHandler
 
 LATE_SECONDS = 5.0
 
@@ -89,7 +89,7 @@ class MemoryLedger:
         self._questions[sp].put_nowait((question, answer))
         return await answer
 
-    async def answer(self, sp: str, answerer: Answerer) -> None:
+    async def answer(self, sp: str, answerer: PeerHandler) -> None:
         """See Ledger. A node that dies while it answers dies by itself, and not who has asked."""
         questions = self._questions[sp] = asyncio.Queue()
         open_ones = []
@@ -107,7 +107,7 @@ class MemoryLedger:
                 if not answer.done():
                     answer.set_exception(LedgerUnavailableError(f"{sp} does not answer"))
 
-    async def check(self) -> tuple[Finding, ...]:
+    async def check(self) -> tuple[LedgerFinding, ...]:
         """See Ledger; there is nothing to set."""
         return ()
 

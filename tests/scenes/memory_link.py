@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Callable
 
-from adapters.link import ClientAwayError, Delivery, Link, Receive, Refusals
+from adapters.link import ClientUnreachableError, Delivery, Link, Receive, RejectionHandler
 
 
 class MemoryLink(Link):
@@ -16,7 +16,7 @@ class MemoryLink(Link):
         self.sent: list[Delivery] = []
         self.away: set[str] = set()
         self.receive: Receive | None = None
-        self.refusals: Refusals | None = None
+        self.refusals: RejectionHandler | None = None
         self.refuses: Callable[[Delivery], None] = lambda _: None
         self.after_send: Callable[[], None] = lambda: None
 
@@ -29,7 +29,7 @@ class MemoryLink(Link):
         """See Link."""
         await asyncio.sleep(0)
         if delivery.client in self.away:
-            raise ClientAwayError(delivery.client)
+            raise ClientUnreachableError(delivery.client)
         self.refuses(delivery)
         self.sent.append(delivery)
         self.after_send()

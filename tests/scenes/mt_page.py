@@ -12,8 +12,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from conversations import BLOCK
-from founding import SERVED, founded
 from memory_ledger import MemoryLedger
+from network_setup import SERVED, founded
 from scene import Scene, in_folder, running
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "integrators" / "conversations" / "swift-mt.md"

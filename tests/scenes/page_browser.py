@@ -14,27 +14,27 @@ from aiohttp import ClientSession, DummyCookieJar
 from http_scene import listening
 from running_node import free_ports
 
-from adapters.links.http.access import Access
-from adapters.links.http.call import Call
+from adapters.links.http.access import TokenAuthenticator
+from adapters.links.http.call import HttpRequest
 from adapters.links.http.limits import HttpLimits
-from adapters.links.http.server import HttpServer, Listening
-from node.clients.reading_rights import Right
+from adapters.links.http.server import HttpServer, ListenAddress
+from node.clients.permissions import Permission
 from node.page import views
-from node.page.asking import Asking
-from node.page.changes import Changes
-from node.page.signing_in import SigningIn
-from node.page.site import Site
-from node.page.sources import Sources
-from node.page.views import Reader, View
-from node.people.passwords import Cost
-from node.people.sign_ins import SignIns, lasting_of
+from node.page.change_watcher import StoreChangeWatcher
+from node.page.node_client import ActionClient
+from node.page.sign_in_view import SignInPages
+from node.page.site import PageSite
+from node.page.sources import PageData
+from node.page.views import PageView, Viewer
+from node.people.passwords import ScryptCost
+from node.people.sessions import PageSessions, session_lifetime
 from node.setup.page_settings import PageSettings
 
-QUICK = Cost(ln=4, r=1, p=1)
+QUICK = ScryptCost(ln=4, r=1, p=1)
 
 
 @dataclass(frozen=True)
-class Shown:
+class PageResponse:
     """An HTTP response as the test browser receives it."""
 
     status: int
@@ -59,17 +59,17 @@ class Browser:
     set_cookies: list[str] = field(default_factory=list)
     token: str = ""
 
-    async def get(self, path: str, **headers: str) -> Shown:
+    async def get(self, path: str, **headers: str) -> PageResponse:
         """Open an address."""
         return await self._ask("GET", path, None, headers)
 
-    async def post(self, path: str, headers: Mapping[str, str] | None = None, **form: str) -> Shown:
+    async def post(self, path: str, headers: Mapping[str, str] | None = None, **form: str) -> PageResponse:
         """Send a form, with the token of the last one that was shown."""
         return await self._ask(
             "POST", path, urlencode({"token": self.token, **form}), {"Origin": self.origin, **(headers or {})}
         )
 
-    async def drop(self, path: str, name: str, file: bytes) -> Shown:
+    async def drop(self, path: str, name: str, file: bytes) -> PageResponse:
         """Send a form with a file."""
         part = 'Content-Disposition: form-data; name="{}"{}\r\n\r\n'
         token = part.format("token", "").encode() + self.token.encode()
@@ -78,15 +78,15 @@ class Browser:
         kind = {"Content-Type": "multipart/form-data; boundary=drop"}
         return await self._ask("POST", path, body, {"Origin": self.origin, **kind})
 
-    async def sign_in(self, sign_ins: SignIns, name: str) -> None:
+    async def sign_in(self, sign_ins: PageSessions, name: str) -> None:
         """By a one-time address."""
-        secret = sign_ins.address_for(name)
+        secret = sign_ins.create_link(name)
         assert (await self.get(f"/sign-in/{secret}")).status == 200
         assert (await self.post(f"/sign-in/{secret}")).status == 303
 
     async def _ask(
         self, method: str, path: str, body: str | bytes | None, headers: Mapping[str, str]
-    ) -> Shown:
+    ) -> PageResponse:
         sent = {**self.headers, "Cookie": "; ".join(f"{k}={v}" for k, v in self.cookies.items()), **headers}
         if body is not None:
             sent.setdefault("Content-Type", "application/x-www-form-urlencoded")
@@ -100,18 +100,18 @@ class Browser:
                 self.cookies[name] = value
             if found := re.search(r'name="token" value="(\w+)"', text):
                 self.token = found[1]
-            return Shown(reply.status, text, reply.headers)
+            return PageResponse(reply.status, text, reply.headers)
 
 
 @dataclass
 class Page:
     """A node's web page, served on a local port."""
 
-    site: Site
-    sign_ins: SignIns
+    site: PageSite
+    sign_ins: PageSessions
     session: ClientSession
     port: int
-    changes: Changes | None = None
+    changes: StoreChangeWatcher | None = None
 
     async def look(self) -> None:
         """Have it notice at once what is new in the store, as it does by itself in a node."""
@@ -124,16 +124,16 @@ class Page:
         return Browser(self.session, at, at, headers)
 
 
-async def _hello(_: Call, __: Reader) -> views.Shown:
-    return views.Shown("refusal.html", {"why": "other", "detail": "Hello"})
+async def _hello(_: HttpRequest, __: Viewer) -> views.ViewResult:
+    return views.ViewResult("refusal.html", {"why": "other", "detail": "Hello"})
 
 
 @asynccontextmanager
 async def served_page(
     data_folder: Path,
-    sources: Sources | None = None,
-    changes: Changes | None = None,
-    asking: Asking | None = None,
+    sources: PageData | None = None,
+    changes: StoreChangeWatcher | None = None,
+    asking: ActionClient | None = None,
     **settings: Any,
 ) -> AsyncIterator[Page]:
     """The page of a node that works on this folder. settings: of [page].
@@ -142,13 +142,18 @@ async def served_page(
     """
     port = free_ports(1)
     page = PageSettings(port=port, **settings)
-    sign_ins = SignIns(data_folder, lasting_of(page))
-    site = Site(
-        sources or SimpleNamespace(time_zone="Asia/Tokyo"), changes, SigningIn(page, sign_ins, QUICK), asking
+    sign_ins = PageSessions(data_folder, session_lifetime(page))
+    site = PageSite(
+        sources or SimpleNamespace(time_zone="Asia/Tokyo"),
+        changes,
+        SignInPages(page, sign_ins, QUICK),
+        asking,
     )
     if sources is None:
-        site.views = (View("/", Right.TRADES, _hello),)
-    server = HttpServer(Listening(page.host, port), Access(()), site.routes(), HttpLimits(), site)
+        site.views = (PageView("/", Permission.TRADES, _hello),)
+    server = HttpServer(
+        ListenAddress(page.host, port), TokenAuthenticator(()), site.routes(), HttpLimits(), site
+    )
     task = asyncio.create_task(server.run())
     try:
         await listening(port)

@@ -13,17 +13,17 @@ from typing import Any
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
 
 from node.base import cbor
-from node.keys.node_keys import signing_text
+from node.keys.node_keys import format_signing_key
 from node.ledger.block import Block, sign_block
 from node.ledger.block_header import signed_header
 from node.ledger.checkpoint import Checkpoint, merge_checkpoints, network_origin, sign_checkpoint
 from node.ledger.entry import ActEntry, encode_entry
 from node.ledger.tree import append, entry_leaf, inclusion_path, memory_tree, root
-from node.network.act import Act, AdmitMember, RemoveMember, ReplaceMemberKey, encode_act
+from node.network.act import AdmitMember, GovernanceAct, RemoveMember, ReplaceMemberKey, encode_act
 from node.network.founding_signatures import sign_network
 from node.network.network_file import FoundingSignature, Member, Network
 from node.proofs.check import verify
-from node.proofs.export import with_keys
+from node.proofs.export import attach_keys
 from node.proofs.proof import Proof, ProofFault, ProofInvalidError, read_proof, write_proof
 from node.setup.node_folder import write_toml
 
@@ -38,7 +38,7 @@ def key_of(name: str) -> Ed25519PrivateKey:
 
 def member(name: str) -> Member:
     sp, _, _ = name.partition(" ")
-    return Member(sp=sp, signing_key=signing_text(key_of(name).public_key()))
+    return Member(sp=sp, signing_key=format_signing_key(key_of(name).public_key()))
 
 
 def founded(*names: str) -> Network:
@@ -98,13 +98,13 @@ class Ledger:
         sp, number, index, entry, signed = self.entries[position]
         shown = signed if header else b""
         bare = Proof(self.network.id, sp, number, index, entry, shown, position, path, note, (), acts)
-        return with_keys(bare, KEYS)
+        return attach_keys(bare, KEYS)
 
     def _leaves(self) -> list[bytes]:
         return [entry_leaf(sp, number, index, entry) for sp, number, index, entry, _ in self.entries]
 
 
-def vote(act: Act) -> bytes:
+def vote(act: GovernanceAct) -> bytes:
     return encode_entry(ActEntry(encode_act(act)))
 
 

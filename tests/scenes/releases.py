@@ -7,12 +7,12 @@ from scene import Node, until
 
 from canonical.contracts.state import Decision
 from canonical.result import Result, TradeStatus
-from node.contracts.versions import Contract, installed_contracts
+from node.contracts.versions import MatchingVersion, installed_contracts
 from node.keys.keyring import KeyRing
-from node.outbound.deliveries import Deliveries
-from node.register.register import Register
-from node.replica.application import Handlers
-from node.replica.assembly import MakeHandlers, handlers_for
+from node.outbound.deliveries import DeliveryRouter
+from node.register.state import NetworkState
+from node.replica.assembly import MakeHandlers, build_handlers
+from node.replica.entry_applier import EntryHandlers
 
 
 @dataclass
@@ -42,11 +42,11 @@ def other_contract(
     return with_contracts(other)
 
 
-def with_contracts(*contracts: Contract) -> MakeHandlers:
+def with_contracts(*contracts: MatchingVersion) -> MakeHandlers:
     """A node's handlers with these contracts alone."""
 
-    def make(sp: str, register: Register, ring: KeyRing, deliveries: Deliveries) -> Handlers:
-        return handlers_for(sp, register, ring, deliveries, {one.id: one for one in contracts})
+    def make(sp: str, register: NetworkState, ring: KeyRing, deliveries: DeliveryRouter) -> EntryHandlers:
+        return build_handlers(sp, register, ring, deliveries, {one.id: one for one in contracts})
 
     return make
 

@@ -17,14 +17,14 @@ from typing import Any
 import structlog
 
 from node.commands import app
-from node.trials.ports import first_port_of_node
+from node.trials.ports import claim_node_ports
 
 YAKUJO = str(Path(sys.executable).with_name("yakujo"))
 PATIENCE_SECONDS = 60.0  # on a machine that others use too
 
 
 @dataclass(frozen=True)
-class Ended:
+class CommandResult:
     """The output and exit code of a finished command."""
 
     returncode: int
@@ -32,7 +32,7 @@ class Ended:
     stderr: str
 
 
-def yakujo(*arguments: str | Path) -> Ended:
+def yakujo(*arguments: str | Path) -> CommandResult:
     """One command, run to its end in this process: an interpreter takes longer to start than most of them."""
     stdout, stderr, code = io.StringIO(), io.StringIO(), 0
     of_libraries = logging.getLogger()
@@ -45,7 +45,7 @@ def yakujo(*arguments: str | Path) -> Ended:
         finally:
             structlog.reset_defaults()
             of_libraries.handlers[:] = handlers
-    return Ended(code, stdout.getvalue(), stderr.getvalue())
+    return CommandResult(code, stdout.getvalue(), stderr.getvalue())
 
 
 def as_data(*arguments: str | Path) -> Any:
@@ -57,7 +57,7 @@ def as_data(*arguments: str | Path) -> Any:
 
 def free_ports(count: int) -> int:
     """The first of `count` ports in a row that nobody listens on, and that no other test is given."""
-    return first_port_of_node(count)
+    return claim_node_ports(count)
 
 
 def until(condition: Callable[[], object], seconds: float = PATIENCE_SECONDS) -> None:

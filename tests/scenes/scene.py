@@ -16,30 +16,30 @@ from datetime import date
 from pathlib import Path
 from typing import Any
 
-from founding import SERVED, client, founded, keys_of, network
-from judging import ALONE
+from inline_workers import ALONE
 from memory_ledger import MemoryLedger
 from memory_link import MemoryLink
+from network_setup import SERVED, client, founded, keys_of, network
 
-from adapters.link import Arrival, Link, Refusals
+from adapters.link import Arrival, Link, RejectionHandler
 from node.daemon import compose
-from node.daemon.duties import Pace
+from node.daemon.periodic_tasks import TaskIntervals
 from node.daemon.workers import MakeWorkers
-from node.desk.desk import Desk
+from node.desk.dispatcher import ActionDispatcher
 from node.keys.keyring import KeyRing
 from node.keys.node_keys import NodeKeys
 from node.ledger.ledger import Ledger
 from node.network.network_file import Network
-from node.register.ledger_time import Clock, machine_clock
-from node.replica.assembly import MakeHandlers, handlers_for
-from node.replica.replica import Head, head
+from node.register.ledger_time import MicrosecondClock, machine_clock
+from node.replica.assembly import MakeHandlers, build_handlers
+from node.replica.replica import LedgerHead, head
 from node.setup.page_settings import PageSettings
 from node.setup.settings import ClientSettings, ExternalLedger, NodeSettings
 from node.store.store import STORE_FILE, Store
 
 PATIENCE_SECONDS = 20.0
 DAY = date(2026, 11, 20)
-PACE = Pace(look=0.03, stagger=0.01, away=0.05)
+PACE = TaskIntervals(look=0.03, stagger=0.01, away=0.05)
 
 # Where acts are found that people have given, not nodes of themselves.
 FROM_ACTS = """FROM act WHERE act NOT LIKE '{"act":"installed"%'"""
@@ -75,11 +75,11 @@ class Node:
     link: MemoryLink = field(default_factory=MemoryLink)
     task: asyncio.Task[None] | None = None
     make_store: Callable[[Path], Store] = Store
-    make_handlers: MakeHandlers = handlers_for
+    make_handlers: MakeHandlers = build_handlers
     today: date = DAY
-    pace: Pace = PACE
-    clock: Clock = machine_clock
-    desk: Desk | None = None
+    pace: TaskIntervals = PACE
+    clock: MicrosecondClock = machine_clock
+    desk: ActionDispatcher | None = None
     make_workers: MakeWorkers = ALONE
     watching: sqlite3.Connection | None = None
 
@@ -116,7 +116,7 @@ class Node:
         return await self.ended()
 
     async def _run(self, ready: asyncio.Event) -> None:
-        def links(_: NodeSettings, refusals: Refusals) -> dict[str, Link]:
+        def links(_: NodeSettings, refusals: RejectionHandler) -> dict[str, Link]:
             self.link.refusals = refusals
             return {"folder": self.link} if self.clients else {}
 
@@ -185,7 +185,7 @@ class Node:
         """What a person must look at, by what it is about."""
         return dict(self.rows("SELECT key, text FROM alarm WHERE cleared IS NULL"))
 
-    def head(self) -> Head:
+    def head(self) -> LedgerHead:
         """How far it has applied."""
         with self._asked() as connection:
             return head(connection)

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from node.keys.node_keys import encryption_key
 from node.ledger.entry import EntryKind, encode_entry
-from node.sealing.sealing import FIRST, DaySecret, grant_secret, seal, seal_secret
+from node.sealing.cipher import FIRST, DaySecret, encrypt_entry, encrypt_secret, grant_secret
 
 GOLDEN = Path(__file__).parent.parent / "golden" / "sealing"
 NETWORK = bytes(range(32))
@@ -56,7 +56,7 @@ def _named(about: str, secret: DaySecret) -> dict[str, str]:
 
 
 def _sealed(secret: DaySecret, sp: str, entry_id: bytes, plaintext: bytes, kind: EntryKind) -> dict[str, str]:
-    entry = seal(secret, sp, plaintext, kind, lambda _: entry_id)
+    entry = encrypt_entry(secret, sp, plaintext, kind, lambda _: entry_id)
     return _named("a sealed message", secret) | {
         "sp": sp,
         "kind": str(int(kind)),
@@ -81,7 +81,7 @@ if __name__ == "__main__":
     for name, case in SEALED.items():
         _write(name, _sealed(*case))
     for name, secret in {"key-one-reader": FIRST_OF_ALL, "key-later": LATER}.items():
-        entry = seal_secret(secret, [READER.public])
+        entry = encrypt_secret(secret, [READER.public])
         _write(name, _boxed("a day secret sealed to one reader", secret, encode_entry(entry)))
     granted = encode_entry(grant_secret(LATER, READER.public))
     _write("grant", _boxed("a day secret granted to one reader", LATER, granted))

@@ -8,8 +8,8 @@ import json
 from iso_trade import text_of
 from mapping_scene import fix_bytes
 from messages import HEADER
-from mt_words import allocation, cancelled
-from native_words import cancellation as iso_cancellation
+from mt_messages import allocation, cancelled
+from native_messages import cancellation as iso_cancellation
 from trades import message
 
 MONEY = {"commission": 28455, "tax": 2845, "net": 28486300}

@@ -7,7 +7,7 @@ import json
 from functools import cache
 from importlib import resources
 
-from adapters.formats.swift_mt.layout import Sequence, layout
+from adapters.formats.swift_mt.layout import MtSequence, load_layout
 
 CODES = {
     "22BUSE/code": "BUYI SELL",
@@ -56,7 +56,7 @@ def is_of_swift_mt(message: str, names: tuple[str, ...], code: str) -> bool:
 
 def options(message: str, names: tuple[str, ...]) -> str:
     """The letters that a field may have where it stands; none where there is no such field."""
-    sequence: Sequence | None = layout(message)
+    sequence: MtSequence | None = load_layout(message)
     for name in names[:-1]:
         sequence = sequence.sequences.get(name) if sequence else None
     place = sequence.place(names[-1]) if sequence else None

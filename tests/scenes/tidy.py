@@ -9,7 +9,7 @@ from functools import cached_property
 from pathlib import Path
 
 from adapters.catalog import FORMATS, LINKS
-from node.contracts.determinism import findings
+from node.contracts.determinism import lint_module
 
 LAYERS = ("canonical", "adapters", "node")  # each imports only those before it
 
@@ -62,7 +62,7 @@ SPEAKERS = (
         "node/clients/canonical_client.py",
         "node/clients/staff.py",
         "node/commands/keys_api.py",
-        "node/monitoring/serving.py",  # with the API's server
+        "node/monitoring/metrics_endpoint.py",  # with the API's server
         "node/setup/settings.py",
     ),
     "node/trials/*",  # plays clients
@@ -268,7 +268,7 @@ def indeterminate(source: Source) -> Iterator[str]:
     """What all nodes must compute alike is computed alike: see node.contracts.determinism."""
     if source.package == "canonical":
         is_contract = source.path.startswith("canonical/contracts/")
-        for line, what in findings(source.tree, is_contract=is_contract):
+        for line, what in lint_module(source.tree, is_contract=is_contract):
             yield f"line {line}: {what}"
 
 

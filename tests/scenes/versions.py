@@ -3,21 +3,21 @@
 from collections.abc import Mapping
 from typing import Any
 
-from forging import act, entries, say
+from forged_blocks import act, entries, say
 from messages import block, file, report
 from releases import with_contracts
 from scene import Node, Scene
 
-from node.contracts.versions import Contract, installed_contracts
+from node.contracts.versions import MatchingVersion, installed_contracts
 from node.ledger.entry import ActEntry
 from node.network.act import ActivateContract
 
-BY_NAME: Mapping[str, Contract] = {one.name: one for one in installed_contracts().values()}
+BY_NAME: Mapping[str, MatchingVersion] = {one.name: one for one in installed_contracts().values()}
 FIRST, SECOND = BY_NAME["matching/1"], BY_NAME["matching/2"]
 ONLY_FIRST = with_contracts(FIRST)
 
 
-def activate(contract: Contract = SECOND, **when: int) -> ActEntry:
+def activate(contract: MatchingVersion = SECOND, **when: int) -> ActEntry:
     return act(ActivateContract(contract=contract.id, **when))
 
 

@@ -12,19 +12,19 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-from mortal import Moment, MortalStore
+from crashes import CrashingStore, CrashPoint
 
 from node.store.store import StoreError
 
 BY_THE_CLOCK = {
     "node.replica.checkpoints",
     "node.replica.divergence",
-    "node.daemon.duties",
+    "node.daemon.periodic_tasks",
     "node.daemon.own_membership",
 }
 
 
-class Leap(selectors.SelectSelector):
+class VirtualSelector(selectors.SelectSelector):
     """A selector that advances the virtual clock instead of waiting. now: seconds since the start."""
 
     now = 0.0
@@ -56,7 +56,7 @@ class VirtualLoop(asyncio.SelectorEventLoop):
     """An event loop in virtual time. Work meant for a thread runs at once."""
 
     def __init__(self) -> None:
-        self._leap = Leap()
+        self._leap = VirtualSelector()
         super().__init__(self._leap)
         NumberedTask.made = 0
         self.set_task_factory(lambda loop, coro, **named: NumberedTask(coro, loop=loop, **named))
@@ -82,13 +82,15 @@ def run(main: Coroutine[Any, Any, Any]) -> Any:
         return runner.run(main)
 
 
-class VirtualStore(MortalStore):
+class VirtualStore(CrashingStore):
     """A store that commits all pending writes together, after a delay drawn from `chance`.
 
     Writes that are pending when the node crashes may be lost, as none was reported as durable.
     """
 
-    def __init__(self, path: Path, chance: Random, at: int = 0, moment: Moment = Moment.BEFORE) -> None:
+    def __init__(
+        self, path: Path, chance: Random, at: int = 0, moment: CrashPoint = CrashPoint.BEFORE
+    ) -> None:
         super().__init__(path, at, moment)
         self._chance = chance
         self._waiting: deque[Any] = deque()
@@ -101,12 +103,12 @@ class VirtualStore(MortalStore):
         return self
 
     def counts(self, job: Any) -> bool:
-        """See MortalStore: a node shall die over its work, not while it looks whether there is any."""
+        """See CrashingStore: a node shall die over its work, not while it looks whether there is any."""
         return getattr(getattr(job, "func", job), "__module__", "") not in BY_THE_CLOCK
 
     @property
-    def is_waited_for(self) -> bool:
-        """See Store; here nobody comes while a job runs, so chance decides."""
+    def has_waiting_jobs(self) -> bool:
+        """See FakeInbox; here nobody comes while a job runs, so chance decides."""
         return self._chance.random() < 0.5
 
     def put(self, job: Any) -> None:

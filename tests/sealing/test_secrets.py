@@ -4,17 +4,17 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from forging import applied, day_secret, entries, for_both, forged, say
-from founding import BROKER, INVESTOR, keys_of, network
-from line import Line
+from forged_blocks import applied, day_secret, entries, for_both, forged, say
+from ledger_connection import LedgerConnection
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, keys_of, network
 from scene import DAY, Node, Scene, digest, in_folder, outcomes, running, until
 
 from node.keys.node_keys import NodeKeys
 from node.ledger.entry import EntryKind, KeyEntry, RetireEntry, SealedEntry
+from node.sealing.cipher import FIRST, DecryptedSecret, decrypt_secret
 from node.sealing.day_secrets import SecretsUnreadableError
-from node.sealing.sealing import FIRST, OpenedSecret, open_secret
 
 
 @pytest.fixture
@@ -32,8 +32,8 @@ def keys_used(node: Node, *kinds: EntryKind) -> list[bytes]:
     return [entry.key_id for entry in sealed if entry.kind in (kinds or (EntryKind.SEALED,))]
 
 
-def opened(entry: KeyEntry, sp: str = "sp1") -> OpenedSecret:
-    found = open_secret(entry, network().id, keys_of(sp).opening_keys(entry.day))
+def opened(entry: KeyEntry, sp: str = "sp1") -> DecryptedSecret:
+    found = decrypt_secret(entry, network().id, keys_of(sp).decryption_keys(entry.day))
     assert found is not None
     return found
 
@@ -89,7 +89,7 @@ async def test_both_sides_may_make_one_at_the_same_time(scene: Scene):
 
 async def test_what_waits_for_a_secret_holds_up_no_other_institution(scene: Scene):
     """The first message to one counterparty waits for its secret; others go on, and it keeps its place."""
-    line = scene.sp2.ledger = Line(scene.ledger)
+    line = scene.sp2.ledger = LedgerConnection(scene.ledger)
     async with running(scene):
         await scene.sp2.arrives("rival", file(block("R-1")))
         await scene.settled()
@@ -107,7 +107,7 @@ async def test_what_waits_for_a_secret_holds_up_no_other_institution(scene: Scen
 
 async def test_an_institutions_messages_do_not_overtake_one_another(scene: Scene):
     """The first to one counterparty waits for its secret, and so does what comes after it, to whomever."""
-    line = scene.sp1.ledger = Line(scene.ledger)
+    line = scene.sp1.ledger = LedgerConnection(scene.ledger)
     rival = "RIVLJPJT"
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-0", investor=rival))

@@ -5,20 +5,24 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from access_grants import grants
 from custodians import custodian_settings
-from forging import delegate, say
-from founding import INVESTOR, keys_of
-from granting import grants
+from forged_blocks import delegate, say
 from memory_ledger import MemoryLedger
 from messages import report
-from native_words import broker_cancellation, response, split
+from native_messages import broker_cancellation, response, split
+from network_setup import INVESTOR, keys_of
 from scene import Node, Scene, in_folder, running, until
 from test_instructing import Custodians, found, status
 from test_native_consent import amended
 
-from node.governance.custodian_notes import begins_or_ends, heard_by_telephone, instruction_grants
-from node.governance.key_grants import document_grants, grantee_of_sp
-from node.inspection.view import View
+from node.governance.custodian_notes import (
+    build_instructing_switch,
+    build_phone_cancellation,
+    instruction_grants,
+)
+from node.governance.key_grants import document_grants, find_sp_keys
+from node.inspection.store_reader import StoreReader
 from node.keys.keyring import KeyRing
 from node.recovery.restore import restore_store
 from node.register.ledger_time import machine_clock
@@ -59,8 +63,8 @@ async def without_custodian(node: Node) -> None:
 async def says(scene: Scene, *, begins: bool) -> None:
     """Have the asset manager begin or end instructing."""
     with closing(scene.sp2.reading()) as connection:
-        entry = begins_or_ends(
-            View(scene.sp2.settings, scene.sp2.network, connection), INVESTOR, begins=begins
+        entry = build_instructing_switch(
+            StoreReader(scene.sp2.settings, scene.sp2.network, connection), INVESTOR, begins=begins
         )
     await say(scene, scene.sp2, entry)
     await scene.settled()
@@ -112,8 +116,8 @@ async def test_an_sp_that_comes_later_knows_what_custodians_know(scene: Scene):
         await scene.sp2.arrives("custodian", status(second, "MTCH//MACH"))
         await scene.settled()
         with closing(scene.sp2.reading()) as connection:
-            view = View(scene.sp2.settings, scene.sp2.network, connection)
-            later, ring = grantee_of_sp(view, INVESTOR, "sp3"), KeyRing(keys_of("sp2"))
+            view = StoreReader(scene.sp2.settings, scene.sp2.network, connection)
+            later, ring = find_sp_keys(view, INVESTOR, "sp3"), KeyRing(keys_of("sp2"))
             told = instruction_grants(view, INVESTOR, later.of_day)
             documents = document_grants(view, ring, INVESTOR, later.lasting, is_sp=True)
         await say(scene, scene.sp2, *told, *documents, *grants(scene.sp3))
@@ -201,8 +205,8 @@ async def test_a_person_can_say_what_a_silent_custodian_does_not(scene: Scene):
         assert reference in text
 
         with closing(scene.sp2.reading()) as connection:
-            view = View(scene.sp2.settings, scene.sp2.network, connection)
-            heard = heard_by_telephone(view, reference, "Hanako Tanaka")
+            view = StoreReader(scene.sp2.settings, scene.sp2.network, connection)
+            heard = build_phone_cancellation(view, reference, "Hanako Tanaka")
         await say(scene, scene.sp2, *heard)
         anew = await custodians.told("sp2")
         assert found(r":19A::SETT//(\S+)", anew) == ["JPY56972603,"]

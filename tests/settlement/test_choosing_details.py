@@ -8,8 +8,8 @@ import pytest
 
 from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, chosen
 from canonical.trade import SettlementSide
-from node.base.list_files import ListRow, rows_in
-from node.settlement.detail_rows import FIELDS, FieldsWrongError, details_in
+from node.base.list_files import ListRow, read_list_rows
+from node.settlement.ssi_input import FIELDS, SsiFieldsError, parse_ssi_rows
 from node.setup.cards import SetupError
 
 TRADED = Traded("F1", "JPY", "JP3633400001", None, date(2026, 11, 25))
@@ -60,13 +60,13 @@ def test_two_that_fit_equally_well_are_named_and_none_is_taken():
 
 def rows(path: Path, text: str, encoding: str = "utf-8") -> list[ListRow]:
     path.write_text(text, encoding=encoding)
-    return rows_in(path, FIELDS, ("since",), SetupError)
+    return read_list_rows(path, FIELDS, ("since",), SetupError)
 
 
 def test_a_file_says_where_it_is_wrong(tmp_path: Path):
     path = tmp_path / "details.csv"
     text = "account,since,place,agent,safekeeping\nF1,2026-12-01,jjsdjpjt,custjpjt,12345\n,2027-01-04,,,\n"
-    first, end = details_in(rows(path, text))
+    first, end = parse_ssi_rows(rows(path, text))
     assert (first.account, first.place, first.own) == (
         "F1",
         "JJSDJPJT",
@@ -74,15 +74,15 @@ def test_a_file_says_where_it_is_wrong(tmp_path: Path):
     )
     assert end.is_end
     more = "since,place,account_name,cash_agent,cash_account\n2026-12-01,JJSDJPJT,Fund One,custjpjt,ab-1\n"
-    [detail] = details_in(rows(path, more))
+    [detail] = parse_ssi_rows(rows(path, more))
     assert detail.own == SettlementSide(account_name="Fund One", cash_agent="CUSTJPJT", cash_account="ab-1")
-    with pytest.raises(FieldsWrongError, match=r"^line 3, place: .*; line 3, since: "):
-        details_in(rows(path, text.replace("2027-01-04,", "soon,nowhere")))
+    with pytest.raises(SsiFieldsError, match=r"^line 3, place: .*; line 3, since: "):
+        parse_ssi_rows(rows(path, text.replace("2027-01-04,", "soon,nowhere")))
     with pytest.raises(SetupError, match=r"line 1, agnet: .*\nThe columns may be account, market"):
         rows(path, text.replace("agent", "agnet"))
 
 
 def test_a_file_is_read_as_a_spreadsheet_in_japan_saves_it(tmp_path: Path):
     saved = "決済口座一覧;;;;\n\nAccount;Since;Place;Account_Name\nF1;2026/12/1;JJSDJPJT;ファンド一\n;;;\n"
-    [detail] = details_in(rows(tmp_path / "details.csv", saved, "cp932"))
+    [detail] = parse_ssi_rows(rows(tmp_path / "details.csv", saved, "cp932"))
     assert (detail.since, detail.own) == (date(2026, 12, 1), SettlementSide(account_name="ファンド一"))

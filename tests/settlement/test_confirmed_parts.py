@@ -4,7 +4,7 @@ from dataclasses import replace
 from decimal import Decimal
 
 import pytest
-from founding import INVESTOR
+from network_setup import INVESTOR
 from scene import Scene
 from test_custodian_answers import PART, read
 from test_instructions_written import instruction
@@ -15,7 +15,7 @@ from test_settling_view import confirmation
 from canonical.settlement.answer import CustodianAnswer, SettledPart
 from canonical.settlement.instruction import Movement
 from canonical.settlement.lifecycle import progress_of
-from node.settlement.shown import settling
+from node.settlement.fund_status import list_settlement_statuses
 
 WHOLE = Decimal(20_000)
 
@@ -30,7 +30,7 @@ async def settled(scene: Scene, raw: bytes) -> tuple[str, Decimal]:
     await scene.sp2.arrives("custodian", raw)
     await scene.settled()
     [(trade,)] = scene.sp2.rows("SELECT DISTINCT trade FROM instruction")
-    found = settling(scene.sp2.reading(), INVESTOR, trade)[0]
+    found = list_settlement_statuses(scene.sp2.reading(), INVESTOR, trade)[0]
     return found.standing, found.settled
 
 

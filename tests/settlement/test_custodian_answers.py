@@ -5,11 +5,11 @@ from decimal import Decimal
 
 import pytest
 from custodians import custodian_of
-from founding import network
+from network_setup import network
 
 from canonical.settlement.answer import CustodianAnswer, Reason, Stage
-from node.clients.code_lookup import Directory
-from node.clients.parsing import FromCustodian, Parser
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.parsing import MessageParser, ParsedCustodianResponse
 
 READS = {
     "mt": {"MT548": "MT548", "MT545": "MT545", "MT547": "MT545"},
@@ -56,8 +56,8 @@ MT_UNMATCHED = """{1:F01AMGRJPJTAXXX0000000000}{2:O5481815261218CUSTDEFFAXXX0001
 
 def read(name: str, text: str) -> CustodianAnswer:
     custodian = custodian_of(name, READS[name])
-    [item] = Parser(Directory(network())).items(custodian, "0" * 64, text.encode())
-    assert isinstance(item, FromCustodian), item
+    [item] = MessageParser(MasterDataIndex(network())).items(custodian, "0" * 64, text.encode())
+    assert isinstance(item, ParsedCustodianResponse), item
     return item.answer
 
 

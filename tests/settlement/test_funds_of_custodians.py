@@ -5,16 +5,16 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_settings
-from founding import INVESTOR, network
 from memory_ledger import MemoryLedger
-from native_words import response
+from native_messages import response
+from network_setup import INVESTOR, network
 from scene import Node, Scene, in_folder, running, until
 from test_beginning_to_instruct import agreed
 from test_instructing import found, status
 from test_native_consent import amended
 
-from node.settlement.shared_funds import unclear_custodians
-from node.settlement.shown import Settling, settling
+from node.settlement.custodian_coverage import find_coverage_errors
+from node.settlement.fund_status import FundSettlementStatus, list_settlement_statuses
 from node.setup.settings import ClientSettings
 
 
@@ -42,10 +42,10 @@ def told(node: Node, name: str, pattern: str = r":23G:(\S+)") -> list[str]:
     return found(pattern, [raw.decode() for (raw,) in rows])
 
 
-def settled(node: Node) -> tuple[Settling, ...]:
+def settled(node: Node) -> tuple[FundSettlementStatus, ...]:
     """How the funds settle, as the asset manager reads it."""
     [(trade,)] = node.rows("SELECT DISTINCT trade FROM instruction")
-    return settling(node.reading(), INVESTOR, trade)
+    return list_settlement_statuses(node.reading(), INVESTOR, trade)
 
 
 async def test_an_instruction_for_a_fund_that_no_custodian_holds_waits_for_one(scene: Scene):
@@ -97,6 +97,6 @@ async def test_who_was_instructed_hears_of_the_cancellation(scene: Scene):
 )
 def test_an_operator_hears_beforehand_how_funds_are_shared(funds: dict[str, list[str]], told: list[str]):
     clients = [custodian(name, held) for name, held in funds.items()]
-    found = list(unclear_custodians(clients, network()))
+    found = list(find_coverage_errors(clients, network()))
     assert len(found) == len(told)
     assert all(part in text for part, text in zip(told, found, strict=True))

@@ -6,22 +6,22 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_settings
-from founding import BROKER, INVESTOR, SERVED, client, founded
 from memory_ledger import MemoryLedger
 from messages import report
-from native_words import broker_cancellation, response, split
+from native_messages import broker_cancellation, response, split
+from network_setup import BROKER, INVESTOR, SERVED, client, founded
 from scene import Scene, in_folder, running
 from test_native_consent import amended
 from trades import message
 
 from canonical.identifiers import FundAccount
 from canonical.message import Cancellation
-from node.api.trades import trade_shown
-from node.clients.reading_rights import Right, Rights
-from node.clients.staff import staff_name, written
-from node.desk.desk import Desk
-from node.inspection.view import View
-from node.settlement.shown import settling
+from node.api.trades import load_trade_details
+from node.clients.permissions import AccessRights, Permission
+from node.clients.staff import encode_staff_messages, staff_name
+from node.desk.dispatcher import ActionDispatcher
+from node.inspection.store_reader import StoreReader
+from node.settlement.fund_status import list_settlement_statuses
 
 
 @pytest.fixture
@@ -71,8 +71,10 @@ def utis(scene: Scene) -> list[set[str | None]]:
     found: list[set[str | None]] = []
     for node, institution in ((scene.sp1, BROKER), (scene.sp2, INVESTOR)):
         with closing(node.reading()) as connection:
-            view = View(node.settings, node.network, connection)
-            shown = trade_shown(view, Rights("client", institution, frozenset(Right)), "B-1")
+            view = StoreReader(node.settings, node.network, connection)
+            shown = load_trade_details(
+                view, AccessRights("client", institution, frozenset(Permission)), "B-1"
+            )
             assert shown is not None
             found.append({fund.uti for fund in shown.funds})
     answers = scene.sp2.rows("SELECT bytes FROM delivery WHERE client = 'iso'")
@@ -125,7 +127,7 @@ async def test_each_fund_of_an_agreed_trade_is_instructed_once_by_each_side(scen
         await scene.sp2.arrives("custodian", status(found(r":20C::SEME//(\S+)", anew)[0], "MTCH//NMAT"))
         assert await custodians.told("sp2") == []
         trade = scene.sp2.rows("SELECT trade FROM instruction WHERE reference = ?", first)[0][0]
-        seen = settling(scene.sp2.reading(), client("iso").institution, trade)
+        seen = list_settlement_statuses(scene.sp2.reading(), client("iso").institution, trade)
         assert [(one.account, one.standing, one.stage) for one in seen] == [
             ("F1", "instructed", "unmatched"),
             ("F2", "instructed", None),
@@ -142,14 +144,14 @@ async def test_each_fund_of_an_agreed_trade_is_instructed_once_by_each_side(scen
 async def test_a_trade_that_is_agreed_by_withdrawing_a_fund_is_instructed_without_it(scene: Scene):
     for node in scene.nodes.values():
         node.network = founded(SERVED, "matching/3", also=("F3",))
-        node.desk = Desk(node.settings, node.network)  # lets staff send canonical messages
+        node.desk = ActionDispatcher(node.settings, node.network)  # lets staff send canonical messages
     common = {"broker": BROKER, "investor": INVESTOR, "links": {"client_order": "1"}}
     confirmation = {"confirmation": "K-1", "block": False, "funds": ("F1 20000", "F2 10000", "F3 500")}
     figures = message({**common, "calculation": "A-1", "funds": ("F1 20000", "F2 10000")})
     parties = {"broker": figures.broker, "investor": figures.investor}
     withdrawal = Cancellation(reference="K-2", cancels="K-1", account=FundAccount(code="F3"), **parties)
     confirmed, stated = (
-        written((one,)).replace(b'"jasdec"', b'"proprietary"')
+        encode_staff_messages((one,)).replace(b'"jasdec"', b'"proprietary"')
         for one in (message({**common, **confirmation}), figures)
     )
     async with running(scene):
@@ -157,9 +159,12 @@ async def test_a_trade_that_is_agreed_by_withdrawing_a_fund_is_instructed_withou
         await scene.sp2.arrives(staff_name(INVESTOR), stated)
         await scene.settled()
         assert scene.sp2.rows("SELECT account FROM instruction") == []
-        await scene.sp1.arrives(staff_name(BROKER), written((withdrawal,)))
+        await scene.sp1.arrives(staff_name(BROKER), encode_staff_messages((withdrawal,)))
         await scene.settled()
         [(trade,)] = scene.sp2.rows("SELECT trade FROM outcome WHERE status = 'MAGR'")
         with closing(scene.sp2.reading()) as connection:
-            due = [(fund.account, fund.quantity) for fund in settling(connection, INVESTOR, trade)]
+            due = [
+                (fund.account, fund.quantity)
+                for fund in list_settlement_statuses(connection, INVESTOR, trade)
+            ]
         assert due == [("F1", 20000), ("F2", 10000)]

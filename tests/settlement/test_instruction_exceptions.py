@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_settings
-from founding import INVESTOR, SERVED, founded
 from memory_ledger import MemoryLedger
 from messages import report
-from native_words import broker_cancellation, split
+from native_messages import broker_cancellation, split
+from network_setup import INVESTOR, SERVED, founded
 from page_views import viewing
 from scene import Scene, in_folder, running, until
 from test_funds_of_custodians import settled, told, with_custodians

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_of, custodian_settings
-from founding import BROKER, INVESTOR, network
 from lxml import etree
+from network_setup import BROKER, INVESTOR, network
 
 from canonical.amounts import Charge, Money, Price
 from canonical.identifiers import FundAccount, Instrument, Party

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_settings
-from founding import INVESTOR, client
 from memory_ledger import MemoryLedger
-from native_words import affirmed
+from native_messages import affirmed
+from network_setup import INVESTOR, client
 from one_fund_trade import allocation, report
 from pydantic import ValidationError
 from scene import Node, Scene, in_folder, running, until
@@ -16,7 +16,7 @@ from test_self_check import read
 
 from adapters.formats.canonical_json.format import CANONICAL
 from canonical.identifiers import Instrument
-from node.clients.staff import written
+from node.clients.staff import encode_staff_messages
 from node.register.ledger_time import machine_clock
 from node.setup.security_list import SecurityList
 from node.setup.settings import ClientSettings
@@ -145,7 +145,7 @@ async def test_a_correction_in_the_canonical_layout_keeps_the_kind(scene: Scene)
         await scene.settled()
         assert instructed(scene.sp2) == []
         right = read("fix", allocation(PERCENT, PLAIN, head="70=J2|71=1|72=J1|796=99|626=1"))
-        await scene.sp2.arrives("api", written(right.submission.messages))
+        await scene.sp2.arrives("api", encode_staff_messages(right.submission.messages))
         await scene.settled()
         assert instructed(scene.sp2) == AS_BOND
 

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_settings
-from founding import INVESTOR, founded
 from memory_ledger import MemoryLedger
 from messages import report
-from native_words import split
+from native_messages import split
+from network_setup import INVESTOR, founded
 from scene import Scene, in_folder, running
 from test_instructing import Custodians, found, status
 from test_standing_details_book import (
@@ -22,8 +22,8 @@ from test_standing_details_book import (
     proposed,
 )
 
-from node.desk.desk import Desk
-from node.desk.topic import Told
+from node.desk.dispatcher import ActionDispatcher
+from node.desk.protocol import ActionStatus
 from node.recovery.restore import restore_store
 from node.register.ledger_time import machine_clock
 
@@ -39,7 +39,7 @@ def scene(tmp_path: Path) -> Scene:
     made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, WITH_BACKUP)
     for node in made.nodes.values():
         node.network = founded(WITH_BACKUP, "matching/3")
-        node.desk = Desk(node.settings, node.network)
+        node.desk = ActionDispatcher(node.settings, node.network)
     custodian = custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR)
     made.sp2.clients = (*made.sp2.clients, custodian)
     return made
@@ -48,7 +48,7 @@ def scene(tmp_path: Path) -> Scene:
 async def agreed(scene: Scene) -> list[str]:
     """Both sides agree on a trade in two funds; what the asset manager's custodian is told."""
     change = await proposed(scene.sp1, SMITH, **OF_BROKER, place=None)
-    assert await asked(scene.sp1, JONES, "answer details", change=change, approves="Y") is Told.DONE
+    assert await asked(scene.sp1, JONES, "answer details", change=change, approves="Y") is ActionStatus.DONE
     await scene.settled()
     await scene.sp1.arrives("broker", report("B-1"))
     await scene.sp2.arrives("iso", split("block-and-two-funds"))
@@ -59,7 +59,7 @@ async def corrected(scene: Scene, account: str) -> None:
     """The asset manager's book has another safekeeping account, also for what was agreed before."""
     own = {"agent": "CUSTJPJT", "account": account}
     change = await proposed(scene.sp2, TANAKA, own=own)
-    assert await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y") is Told.DONE
+    assert await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y") is ActionStatus.DONE
     await scene.settled()
 
 

@@ -8,17 +8,17 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_of
-from founding import network
+from network_setup import network
 from test_instructions_written import instruction
 
-from adapters.formats.swift_mt.format import SwiftMt
+from adapters.formats.swift_mt.format import SwiftMtFormat
 from canonical.settlement.instruction import Movement, QuantityType, SettlementInstruction
 from canonical.settlement.lifecycle import TRANSITIONS, State, progress_of
 from canonical.settlement.next_step import taking_back
 from canonical.settlement.reconciliation import with_discrepancies
 from canonical.trade import SettlementSide
-from node.clients.code_lookup import Directory
-from node.clients.parsing import FromCustodian, Parser
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.parsing import MessageParser, ParsedCustodianResponse
 
 SENT = replace(
     instruction(Movement.RECEIVE),
@@ -99,11 +99,11 @@ def with_chain(side: str, place: str, agent: str):
 
 def after(*texts: str, sent: SettlementInstruction = SENT, is_taken_back: bool = False):
     """The instruction's progress after these messages."""
-    parser, answers = Parser(Directory(network())), []
+    parser, answers = MessageParser(MasterDataIndex(network())), []
     for number, text in enumerate(texts):
         client = CUSTODIANS["mt" if text.startswith("{") else "iso"]
         [item] = parser.items(client, f"{number:x}" * 64, text.encode())
-        assert isinstance(item, FromCustodian), item
+        assert isinstance(item, ParsedCustodianResponse), item
         answers.append(with_discrepancies(item.answer, item.confirms, sent) if item.confirms else item.answer)
     return progress_of(sent, answers, is_taken_back=is_taken_back)
 
@@ -310,7 +310,7 @@ def test_the_face_amount_counts_and_not_the_amortised_value():
 @pytest.mark.parametrize(("amortised", "doubts"), [("500,", []), ("450,5", ["CONFDET/36CONF"])])
 def test_an_mt515_may_state_both_quantities_unless_they_differ(amortised: str, doubts: list[str]):
     lines = f"\n:16R:CONFDET\n:36B::CONF//AMOR/{amortised}\n:36B::CONF//FAMT/500,\n:16S:CONFDET\n-}}"
-    [decoded] = SwiftMt().decode((HEAD.replace("O545", "O515") + lines).encode())
+    [decoded] = SwiftMtFormat().decode((HEAD.replace("O545", "O515") + lines).encode())
     assert decoded.fields["CONFDET"]["36CONF"]["type"] == "FAMT"
     assert [one.field for one in decoded.doubts if "factor" in one.text] == doubts
     assert len(decoded.doubts) == len(doubts)

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_settings
-from founding import BROKER, INVESTOR, founded
 from memory_ledger import MemoryLedger
-from native_words import affirmed
+from native_messages import affirmed
+from network_setup import BROKER, INVESTOR, founded
 from one_fund_trade import allocation, report
 from scene import Scene, in_folder, running
 from test_funds_of_custodians import settled, told
@@ -20,9 +20,9 @@ from test_standing_details_book import SUZUKI, TANAKA, WITH_BACKUP, asked, propo
 from canonical.encoding import canonical_bytes
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.trade import SettlementSide
-from node.desk.desk import Desk
-from node.inspection.view import View
-from node.overview.telling import today
+from node.desk.dispatcher import ActionDispatcher
+from node.inspection.store_reader import StoreReader
+from node.overview.day_summary import summarize_day
 from node.store.store import STORE_FILE
 from node.trade_index.index import TradeIndex
 
@@ -48,7 +48,7 @@ def scene(tmp_path: Path):
     made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, WITH_BACKUP)
     for node in made.nodes.values():
         node.network = founded(WITH_BACKUP, "matching/3")
-        node.desk = Desk(node.settings, node.network)
+        node.desk = ActionDispatcher(node.settings, node.network)
     made.sp2.clients = (*made.sp2.clients, custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR))
     return made
 
@@ -71,7 +71,9 @@ def disputes(scene: Scene, acts: str = "they") -> list[tuple[str | None, str | N
     """Return the field and both values of each row that Today lists under "would not settle"."""
     node = scene.sp2
     with closing(node.reading()) as connection, closing(TradeIndex(node.folder)) as index:
-        found = today(View(node.settings, node.network, connection), index, INVESTOR, None, TRADE_DAY)
+        found = summarize_day(
+            StoreReader(node.settings, node.network, connection), index, INVESTOR, None, TRADE_DAY
+        )
     assert all("not instructed" in cause.title.en and cause.acts == acts for cause in found.settlement)
     return sorted((row.field, row.yours, row.theirs) for cause in found.settlement for row in cause.rows)
 

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 from api_scene import terms, yen
 from custodians import custodian_settings
-from founding import BROKER, INVESTOR, SERVED, client
 from memory_ledger import MemoryLedger
+from network_setup import BROKER, INVESTOR, SERVED, client
 from scene import Scene, in_folder, running
 
 from node.recovery.restore import restore_store

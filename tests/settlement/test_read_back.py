@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 from custodians import custodian_of, custodian_settings
-from founding import BROKER, network
+from network_setup import BROKER, network
 from test_instructions_written import assert_valid, instruction
 
 from canonical.amounts import Charge, Fee, FeeKind, Money
@@ -19,8 +19,8 @@ from canonical.settlement.next_step import taking_back
 from canonical.trade import SettlementSide, TransactionType
 from node.clients.client import Client
 from node.clients.read_back import ReadBackError
+from node.setup.package_data import shared_folder
 from node.setup.settings import ClientSettings
-from node.setup.shipped import shared_folder
 
 SALE = instruction(Movement.DELIVER)  # 115,575.00 less 57.79
 

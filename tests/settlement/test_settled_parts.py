@@ -6,19 +6,19 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
-from founding import INVESTOR
 from messages import report
-from native_words import broker_cancellation, response, split
+from native_messages import broker_cancellation, response, split
+from network_setup import INVESTOR
 from scene import Scene, running
 from test_instructing import Custodians, found, status
 from test_native_consent import amended
 from test_settling_view import confirmation, with_custodian
 from test_telling import day_of, viewed
 
-from node.governance.custodian_notes import heard_by_telephone
-from node.overview.telling import today, why
-from node.register.ledger_time import machine_clock, moment
-from node.settlement.shown import settling
+from node.governance.custodian_notes import build_phone_cancellation
+from node.overview.day_summary import explain_trade, summarize_day
+from node.register.ledger_time import from_microseconds, machine_clock
+from node.settlement.fund_status import list_settlement_statuses
 from node.setup.cards import SetupError
 from node.trade_index.index import TradeIndex
 
@@ -64,7 +64,7 @@ async def test_no_other_instruction_follows_one_that_has_settled_in_part(scene: 
     assert scene.sp2.rows(F1) == [(reference, "kept")]
     assert to_do(scene) == ["Your custodian has settled all or a part of it by an earlier instruction."]
     with viewed(scene.sp2) as view, pytest.raises(SetupError, match="no other one takes its place"):
-        heard_by_telephone(view, reference, "Hanako Tanaka")
+        build_phone_cancellation(view, reference, "Hanako Tanaka")
 
 
 async def test_people_hear_that_a_cancelled_instruction_settles_after_all(scene: Scene):
@@ -103,7 +103,7 @@ async def test_people_hear_that_a_cancelled_trade_can_still_settle(scene: Scene)
     said = "The trade is cancelled, and your custodian has not cancelled its instruction."
     assert to_do(scene) == [said]
     with viewed(scene.sp2) as view:
-        told = why(view, INVESTOR, "B-1", moment(machine_clock()))
+        told = explain_trade(view, INVESTOR, "B-1", from_microseconds(machine_clock()))
     assert told is not None
     assert told.reason.en == said
 
@@ -117,7 +117,9 @@ async def test_people_hear_of_what_has_not_settled_on_its_day(scene: Scene):
 
     def told(day: int) -> list[str]:
         with TradeIndex(scene.sp2.folder) as index, viewed(scene.sp2) as view:
-            found = today(view, index, INVESTOR, date(2026, 11, day), moment(machine_clock())).settlement
+            found = summarize_day(
+                view, index, INVESTOR, date(2026, 11, day), from_microseconds(machine_clock())
+            ).settlement
         return [f"{one.title.en} {one.text.en}" for one in found]
 
     said = "Your custodian cannot settle it yet."
@@ -140,5 +142,5 @@ async def test_a_custodian_may_give_all_that_it_says_one_reference(scene: Scene)
     ):
         await scene.sp2.arrives("custodian", status(reference, told))
         await scene.settled()
-        assert settling(scene.sp2.reading(), INVESTOR, trade)[0].stage == stage
+        assert list_settlement_statuses(scene.sp2.reading(), INVESTOR, trade)[0].stage == stage
         assert len(scene.sp2.rows("SELECT 1 FROM custodian_answer")) == count

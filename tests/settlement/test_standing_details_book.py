@@ -6,26 +6,26 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from acts import delegate, signed
 from custodians import custodian_settings
-from forging import act, say
-from founding import BROKER, INVESTOR, RIVAL, SERVED, client, founded, keys_of
+from forged_blocks import act, say
+from governance_acts import delegate, signed
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from native_words import split
-from page_people import person
+from native_messages import split
+from network_setup import BROKER, INVESTOR, RIVAL, SERVED, client, founded, keys_of
+from page_users import person
 from scene import Node, Scene, in_folder, running
 
 from node.audit.audit import audit
 from node.audit.keys import AuditKeys
-from node.desk.desk import Desk
-from node.desk.topic import Told
-from node.governance.key_grants import document_grants, grantee_of_sp
-from node.inspection.view import View
+from node.desk.dispatcher import ActionDispatcher
+from node.desk.protocol import ActionStatus
+from node.governance.key_grants import document_grants, find_sp_keys
+from node.inspection.store_reader import StoreReader
 from node.keys.keyring import KeyRing
-from node.people.person import Person
+from node.people.user import User
 from node.recovery.restore import restore_store
-from node.sealing import documents
+from node.sealing import document_store
 from node.store.store import STORE_FILE
 
 WITH_BACKUP = {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": (INVESTOR,)}
@@ -42,22 +42,22 @@ def scene(tmp_path: Path) -> Scene:
     made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, WITH_BACKUP)
     for node in made.nodes.values():
         node.network = founded(WITH_BACKUP, "matching/3")
-        node.desk = Desk(node.settings, node.network)
+        node.desk = ActionDispatcher(node.settings, node.network)
     custodian = custodian_settings("mt", {}, institution=client("iso").institution)
     made.sp2.clients = (*made.sp2.clients, custodian)
     return made
 
 
-async def asked(node: Node, who: Person, about: str, **what: Any) -> Told:
+async def asked(node: Node, who: User, about: str, **what: Any) -> ActionStatus:
     assert node.desk is not None
-    return (await node.desk.do(who, about, what)).told
+    return (await node.desk.handle_as(who, about, what)).told
 
 
-async def proposed(node: Node, who: Person, **detail: Any) -> str:
+async def proposed(node: Node, who: User, **detail: Any) -> str:
     """Have somebody propose a detail; the change's id."""
     detail = {"since": "2020-01-01", "place": "JJSDJPJT", **detail}
     for _ in range(2):  # pressed twice, it is proposed once
-        assert await asked(node, who, "propose details", details=[detail]) is Told.PROPOSED
+        assert await asked(node, who, "propose details", details=[detail]) is ActionStatus.PROPOSED
     return node.rows("SELECT id FROM standing_change ORDER BY position")[-1][0].hex()
 
 
@@ -67,13 +67,22 @@ async def test_an_allocation_that_names_only_accounts_settles_by_the_book(scene:
         await scene.settled()
         change = await proposed(scene.sp2, TANAKA, **OF_F1)
         wrong = await proposed(scene.sp2, TANAKA, account="F2", own={"agent": "EVILJPJT"})
-        assert await asked(scene.sp2, TANAKA, "answer details", change=change, approves="Y") is Told.FORBIDDEN
+        assert (
+            await asked(scene.sp2, TANAKA, "answer details", change=change, approves="Y")
+            is ActionStatus.FORBIDDEN
+        )
         assert scene.sp2.rows(BOOK) == []
         await scene.settled()
-        assert await asked(scene.sp3, SUZUKI, "answer details", change=change, approves="Y") is Told.DONE
-        assert await asked(scene.sp3, SUZUKI, "answer details", change=wrong, approves="") is Told.DONE
+        assert (
+            await asked(scene.sp3, SUZUKI, "answer details", change=change, approves="Y") is ActionStatus.DONE
+        )
+        assert (
+            await asked(scene.sp3, SUZUKI, "answer details", change=wrong, approves="") is ActionStatus.DONE
+        )
         change = await proposed(scene.sp1, SMITH, **OF_BROKER)
-        assert await asked(scene.sp1, JONES, "answer details", change=change, approves="Y") is Told.DONE
+        assert (
+            await asked(scene.sp1, JONES, "answer details", change=change, approves="Y") is ActionStatus.DONE
+        )
         await scene.settled()
         ((lei, account, _),) = known = scene.sp2.rows(BOOK)
         assert (lei, account) == (INVESTOR, "F1")
@@ -114,8 +123,13 @@ async def test_nobody_approves_own_details_under_another_spelling(scene: Scene, 
     async with running(scene):
         await scene.settled()
         change = await proposed(scene.sp2, author, **OF_F1)
-        assert await asked(scene.sp2, same, "answer details", change=change, approves="Y") is Told.FORBIDDEN
-        assert await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y") is Told.DONE
+        assert (
+            await asked(scene.sp2, same, "answer details", change=change, approves="Y")
+            is ActionStatus.FORBIDDEN
+        )
+        assert (
+            await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y") is ActionStatus.DONE
+        )
 
 
 async def test_a_later_sp_and_an_upgraded_one_get_the_whole_book(
@@ -126,11 +140,13 @@ async def test_a_later_sp_and_an_upgraded_one_get_the_whole_book(
     for node in made.nodes.values():
         node.network = founded(SERVED, "matching/3")
     made.sp3.keys = keys_of("sp3", (INVESTOR,))
-    made.sp2.desk = Desk(made.sp2.settings, made.sp2.network)
+    made.sp2.desk = ActionDispatcher(made.sp2.settings, made.sp2.network)
 
     async def approved(**detail: Any) -> None:
         change = await proposed(made.sp2, TANAKA, **detail)
-        assert await asked(made.sp2, SUZUKI, "answer details", change=change, approves="Y") is Told.DONE
+        assert (
+            await asked(made.sp2, SUZUKI, "answer details", change=change, approves="Y") is ActionStatus.DONE
+        )
         await made.settled()
 
     async with running(made):
@@ -140,8 +156,8 @@ async def test_a_later_sp_and_an_upgraded_one_get_the_whole_book(
         await say(made, made.sp2, act(statement))
         assert made.sp3.rows(BOOK) == []
         with closing(made.sp2.reading()) as connection:
-            view = View(made.sp2.settings, made.sp2.network, connection)
-            later, ring = grantee_of_sp(view, INVESTOR, "sp3").lasting, KeyRing(keys_of("sp2"))
+            view = StoreReader(made.sp2.settings, made.sp2.network, connection)
+            later, ring = find_sp_keys(view, INVESTOR, "sp3").lasting, KeyRing(keys_of("sp2"))
             assert document_grants(view, ring, INVESTOR, later, is_sp=False) == []
             granted = document_grants(view, ring, INVESTOR, later, is_sp=True)
         await say(made, made.sp2, *granted)
@@ -149,7 +165,7 @@ async def test_a_later_sp_and_an_upgraded_one_get_the_whole_book(
 
         await made.sp3.stop()
         await approved(currency="JPY", own={"agent": "AGNTJPJT"})
-        monkeypatch.setattr(documents, "is_own", lambda _: False)
+        monkeypatch.setattr(document_store, "is_internal_document", lambda _: False)
         await made.sp3.start()
         await made.settled()
         assert len(made.sp3.rows(BOOK)) == 1
@@ -172,7 +188,9 @@ async def test_an_instruction_that_was_held_back_leaves_once_the_book_has_what_i
     async with running(scene):
         await scene.settled()
         change = await proposed(scene.sp1, SMITH, **OF_BROKER, place=None)
-        assert await asked(scene.sp1, JONES, "answer details", change=change, approves="Y") is Told.DONE
+        assert (
+            await asked(scene.sp1, JONES, "answer details", change=change, approves="Y") is ActionStatus.DONE
+        )
         await scene.settled()
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.sp2.arrives("iso", split("block-and-two-funds"))
@@ -181,7 +199,10 @@ async def test_an_instruction_that_was_held_back_leaves_once_the_book_has_what_i
         assert scene.sp2.rows(query) == []
         for place in ("JJSDJPJT", "OTHRJPJT"):
             change = await proposed(scene.sp2, TANAKA, account="F1", place=place)
-            assert await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y") is Told.DONE
+            assert (
+                await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y")
+                is ActionStatus.DONE
+            )
             await scene.settled()
             [(told,)] = scene.sp2.rows(query)
             assert b":95P::PSET//JJSDJPJT" in told

@@ -1,14 +1,14 @@
 """Messages keep what an instruction needs: participant numbers, accounts, and the type of transaction."""
 
 import pytest
-from founding import client, network
 from mapping_scene import TESTS, said
+from network_setup import client, network
 from one_fund_trade import allocation
 from test_self_check import read
 
 from node.clients.client import Client
-from node.clients.code_lookup import Directory
-from node.clients.parsing import Parser
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.parsing import MessageParser
 
 CONFIRMATION = (TESTS / "golden/swift_mt/confirmation_of_a_fund/message.fin").read_bytes()
 AGENT = b":95R::DEAG/JASDEC/1234567"
@@ -46,6 +46,6 @@ def test_what_is_no_trade_is_rejected_in_a_network_that_cannot_carry_its_type(ki
     head, *rows = path.read_bytes().decode("cp932").replace(",12410,,", ",,BRKAJPJT,").splitlines()
     raw = "\r\n".join((f"{head},取引種別", *(f"{row},{kind}" for row in rows), "")).encode("cp932")
     sender = Client(client("investor"), network(), None)
-    parser = Parser(Directory(network()), contract=lambda: "matching/3")
+    parser = MessageParser(MasterDataIndex(network()), contract=lambda: "matching/3")
     [reply] = parser.read(sender, "allocations", sender.decode(raw), "a" * 64, None)
     assert [one.field for one in reply.answer.problems] == ["取引種別"]

@@ -12,15 +12,15 @@ from memory_ledger import MemoryLedger
 from running_node import as_data, yakujo
 from scene import DAY, PACE, until
 
-from adapters.links.folder.files import identity_of
-from node.clients.canonical_client import client_of
-from node.commands.options import settings_in
+from adapters.links.folder.files import stat_identity
+from node.clients.canonical_client import build_client
+from node.commands.options import load_node_settings
 from node.daemon import compose
-from node.fix.recorded_log import framed
+from node.fix.recorded_log import reframe
 from node.keys.keyring import KeyRing
-from node.network.loading import load_network
-from node.setup.key_protection import protection
-from node.setup.settings import SettingsError, client_in
+from node.network.loader import load_network
+from node.setup.key_protection import load_key_protection
+from node.setup.settings import SettingsError, load_client_settings
 from node.shadow import copied_files, intake
 from node.store.store import STORE_FILE, Store, read_store
 
@@ -55,10 +55,10 @@ def beside(tmp_path: Path) -> Path:
 @asynccontextmanager
 async def running(folder: Path, ledger: MemoryLedger) -> AsyncIterator[None]:
     """The shadow as `yakujo run` has it, on a ledger in memory."""
-    settings = settings_in(folder)
+    settings = load_node_settings(folder)
     network, ring = (
         load_network(settings.network_file),
-        KeyRing.load(settings.keys_folder, protection(settings)),
+        KeyRing.load(settings.keys_folder, load_key_protection(settings)),
     )
     settings.data_folder.mkdir(exist_ok=True)
     ready = asyncio.Event()
@@ -156,13 +156,13 @@ def test_a_large_log_is_read_piece_by_piece(
     """Each message comes once, wherever the pieces end, and what is no message holds nothing up."""
     monkeypatch.setattr(copied_files, "PIECE_BYTES", piece)
     report = (CONF / "samples" / "report.fix").read_bytes()
-    log, client = tmp_path / "engine.log", client_in(CONF / "clients" / "broker-files.toml")
-    wanted = [framed(report.replace(b"B20261120-1", b"B%d" % number)) for number in range(5)]
+    log, client = tmp_path / "engine.log", load_client_settings(CONF / "clients" / "broker-files.toml")
+    wanted = [reframe(report.replace(b"B20261120-1", b"B%d" % number)) for number in range(5)]
     log.write_bytes(b"".join((b"started\n" * 200, *(b"06:31:00 " + raw + b"\n" for raw in wanted))))
     found: dict[str, bytes] = {}
-    copies = copied_files.Copies()
+    copies = copied_files.CopiedMessages()
     while copies.size < log.stat().st_size:
-        copies = copied_files.copies_in(log, identity_of(log), client, copies.done, is_sent=True)
+        copies = copied_files.read_copies(log, stat_identity(log), client, copies.done, is_sent=True)
         found |= dict(copies.sent)
     assert list(found.values()) == wanted
 
@@ -170,11 +170,11 @@ def test_a_large_log_is_read_piece_by_piece(
 def test_a_shadow_has_no_client_that_it_could_answer(beside: Path, tmp_path: Path) -> None:
     """Neither by a client's file that is copied into it, nor by one of its own in a network of others."""
     trial = tmp_path / "trial"
-    real, copied = (settings_in(folder).clients[0] for folder in (trial, beside))
+    real, copied = (load_node_settings(folder).clients[0] for folder in (trial, beside))
     with pytest.raises(SettingsError, match="answers nobody"):
-        client_of(real, load_network(beside / "network.toml"), None)
+        build_client(real, load_network(beside / "network.toml"), None)
     with pytest.raises(SettingsError, match="gives no answers"):
-        client_of(copied, load_network(trial / "network.toml"), None)
+        build_client(copied, load_network(trial / "network.toml"), None)
     (beside / "clients" / "real.toml").write_bytes((trial / "clients" / f"{MANAGER}.toml").read_bytes())
     (beside / "clients" / f"{MANAGER}.toml").unlink()
     found = {one["subject"]: one["verdict"] for one in as_data("check", beside)}

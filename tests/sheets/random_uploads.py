@@ -7,7 +7,7 @@ from decimal import Decimal
 from typing import Any, NamedTuple
 
 import saved_sheets as saved
-from founding import BROKER
+from network_setup import BROKER
 
 from node.sheets.questions import Question
 

@@ -10,13 +10,13 @@ from typing import Any
 
 import pytest
 import saved_sheets as saved
-from founding import BROKER, INVESTOR
+from network_setup import BROKER, INVESTOR
 from openpyxl import load_workbook
 from openpyxl.comments import Comment
 from openpyxl.styles import Font
 from uploading import NETWORK, answered, confirmed, empty_view, errors, open_topics, sent
 
-from node.page.showing import sayings
+from node.page.showing import get_translator
 from node.sheets.plausibility import find_warnings
 from node.sheets.preview import Preview, Upload, preview_upload
 from node.sheets.questions import Question
@@ -392,7 +392,7 @@ def test_warnings_of_the_implausible():
 def test_the_template_lists_the_firms_names_and_is_read_as_it_is_filled_in(
     language: str, firm: str, partners: list[str]
 ):
-    say = sayings(language)
+    say = get_translator(language)
     book = load_workbook(BytesIO(write_template(NETWORK, firm, say)))
     assert [cell.value for cell in book["Lists"]["B"] if cell.value] == partners
     assert [cell.value for cell in book["Lists"]["I"] if cell.value] == ["F1", "F2", "F3"]

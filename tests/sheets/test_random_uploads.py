@@ -4,17 +4,17 @@ import os
 from pathlib import Path
 from typing import Any
 
-from founding import INVESTOR, SERVED, founded
 from memory_ledger import MemoryLedger
+from network_setup import INVESTOR, SERVED, founded
 from random_uploads import RandomUpload, trade_of
 from scene import in_folder, running
 from uploading import answered, sent
 
 from canonical.submission import SUBMISSION
 from node.clients.staff import staff_name
-from node.desk.desk import Desk
+from node.desk.dispatcher import ActionDispatcher
 from node.register.ledger_time import machine_clock
-from node.replica.assembly import today_by
+from node.replica.assembly import make_business_date_clock
 
 SEEDS = range(5_000 if os.environ.get("YAKUJO_TESTS_SEARCH") else 300)
 
@@ -37,8 +37,8 @@ async def test_the_brokers_node_reads_the_same_trades_from_the_ledger(tmp_path: 
     scene = in_folder(tmp_path, MemoryLedger())
     for node in scene.nodes.values():
         node.network = founded(SERVED, "matching/3", also=("F3",))
-        node.desk = Desk(node.settings, node.network)
-        node.today = today_by(node.network, machine_clock)()
+        node.desk = ActionDispatcher(node.settings, node.network)
+        node.today = make_business_date_clock(node.network, machine_clock)()
     expected = []
     async with running(scene):
         for upload in map(RandomUpload, range(25)):

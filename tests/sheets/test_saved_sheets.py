@@ -11,17 +11,17 @@ from zipfile import ZIP_DEFLATED, ZipFile
 
 import pytest
 import saved_sheets as saved
-from founding import BROKER, INVESTOR
+from network_setup import BROKER, INVESTOR
 from uploading import NETWORK, confirmed, errors, open_topics, read, sent
 
 from canonical.message import AllocationInstruction, Confirmation, ExecutionNotice, InvestorCalculation
 from canonical.problems import Problem, Rule
-from node.clients.code_lookup import Directory
-from node.clients.parsing import Parser
-from node.clients.sent_sheet import opened
-from node.clients.staff import staff_client
-from node.overview.mistakes import mistake
-from node.page.showing import sayings
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.parsing import MessageParser
+from node.clients.staff import build_staff_client
+from node.clients.stored_upload import unpack_upload
+from node.overview.japanese_problems import translate_problem
+from node.page.showing import get_translator
 from node.page.upload_preview import describe
 from node.sheets.values import read_date
 
@@ -139,7 +139,9 @@ def test_the_price_of_a_bond_is_in_percent():
     preview = confirmed(saved.text(head, row))
     [(split, figures)] = sent(preview)
     assert [split.block.price.value, figures.funds[0].price.value] == [Decimal("0.985")] * 2
-    [item] = Parser(Directory(NETWORK)).items(staff_client(INVESTOR, NETWORK), "", preview.raw)
+    [item] = MessageParser(MasterDataIndex(NETWORK)).items(
+        build_staff_client(INVESTOR, NETWORK), "", preview.raw
+    )
     assert item.echo == {"@kind": "percent_of_face"}
 
 
@@ -209,7 +211,7 @@ def test_days_without_a_year_are_near_that_of_the_upload():
 
 def test_a_file_that_says_too_little_names_the_missing_columns():
     preview = confirmed(saved.without_figures())
-    assert [describe(sayings("en"), one).split("“")[1].split("”")[0] for one in preview.errors] == [
+    assert [describe(get_translator("en"), one).split("“")[1].split("”")[0] for one in preview.errors] == [
         "Price",
         "Quantity",
     ]
@@ -234,8 +236,8 @@ def test_a_file_that_says_too_little_names_the_missing_columns():
 )
 def test_what_cannot_be_used_says_why(file: bytes, why: str):
     [error] = confirmed(file).errors
-    assert why in describe(sayings("en"), error)
-    assert is_japanese(describe(sayings("ja"), error))
+    assert why in describe(get_translator("en"), error)
+    assert is_japanese(describe(get_translator("ja"), error))
 
 
 def test_an_error_marks_its_cell():
@@ -255,13 +257,13 @@ def test_an_error_marks_its_cell():
     ("field", "path"), [("file", ""), ("row", ""), ("列", "funds.0.net"), ("列", "reference")]
 )
 def test_every_mistake_is_told_in_japanese(rule: Rule, field: str, path: str):
-    assert is_japanese(mistake(Problem(field=field, path=path, rule=rule, text="English")))
+    assert is_japanese(translate_problem(Problem(field=field, path=path, rule=rule, text="English")))
 
 
 def test_an_upload_that_an_earlier_release_stored_is_read_by_its_mapping():
     """The same file gets the same reference today, so it is not sent twice across an upgrade."""
     raw = (Path(__file__).parent / "stored_with_mapping.bin").read_bytes()
-    [item] = Parser(Directory(NETWORK)).items(staff_client(INVESTOR, NETWORK), "", raw)
+    [item] = MessageParser(MasterDataIndex(NETWORK)).items(build_staff_client(INVESTOR, NETWORK), "", raw)
     [stored] = item.submission.messages
     assert (is_the_trade(stored), stored.reference) == (True, "SNVQNSS6G7ZAPSO3")
-    assert sent(confirmed(opened(raw)[1])) == [[stored]]
+    assert sent(confirmed(unpack_upload(raw)[1])) == [[stored]]

@@ -8,12 +8,12 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-from founding import INVESTOR, SERVED, founded
+from network_setup import INVESTOR, SERVED, founded
 
-from node.clients.code_lookup import Directory
-from node.clients.parsing import Parser, Ready
-from node.clients.staff import staff_client
-from node.page.showing import sayings
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.parsing import MessageParser, ParsedSubmission
+from node.clients.staff import build_staff_client
+from node.page.showing import get_translator
 from node.page.upload_preview import describe
 from node.sheets.preview import Preview, Upload, preview_upload
 from node.sheets.questions import Question
@@ -74,7 +74,7 @@ def open_topics(preview: Preview) -> list[str]:
 def errors(preview: Preview) -> list[tuple[str, str]]:
     """Each error's cell or row, and its code or rule. Its text exists in both languages."""
     found = [*preview.errors, *(error for trade in preview.trades for error in trade.draft.errors)]
-    assert all(describe(sayings(language), one) for one in found for language in ("en", "ja"))
+    assert all(describe(get_translator(language), one) for one in found for language in ("en", "ja"))
     return [
         (
             f"{'' if one.column is None else column_letter(one.column)}{one.line or ''}",
@@ -87,6 +87,6 @@ def errors(preview: Preview) -> list[tuple[str, str]]:
 def sent(preview: Preview, firm: str = INVESTOR) -> list[list[Any]]:
     """The messages of each trade, as the node reads them from the bytes that it receives."""
     assert preview.can_be_sent, (preview.form.open, errors(preview))
-    items = Parser(Directory(NETWORK)).items(staff_client(firm, NETWORK), "", preview.raw)
-    assert all(isinstance(item, Ready) for item in items)
+    items = MessageParser(MasterDataIndex(NETWORK)).items(build_staff_client(firm, NETWORK), "", preview.raw)
+    assert all(isinstance(item, ParsedSubmission) for item in items)
     return [list(item.submission.messages) for item in items]

@@ -5,9 +5,9 @@ from decimal import Decimal
 from pathlib import Path
 
 import pytest
-from founding import BROKER, INVESTOR, RIVAL
+from network_setup import BROKER, INVESTOR, RIVAL
 from test_settlement_details import market
-from told_days import Days, calculated, noticed
+from trade_days import TradeDays, calculated, noticed
 
 from canonical.rules import Rules
 from node.stats.report import Span
@@ -16,15 +16,15 @@ WRONG = ("F1 20000 commission=50000", "F2 10000")  # commission, consumption tax
 
 
 @pytest.fixture
-def days(tmp_path: Path) -> Days:
-    return Days(tmp_path / "yakujo.db")
+def days(tmp_path: Path) -> TradeDays:
+    return TradeDays(tmp_path / "yakujo.db")
 
 
 def test_within_tolerance_and_by_whom(tmp_path: Path):
     """100 yen of net are allowed: one trade is exact, one within, and one fund of that is exact."""
     compare = {"fund": {name: {"code": "MNMX", "below": 100, "above": 100} for name in ("net", "commission")}}
     compare["fund"]["consumption_tax"] = {"code": "NUFM"}
-    days = Days(tmp_path / "yakujo.db", rules=Rules.model_validate({"compare": compare}))
+    days = TradeDays(tmp_path / "yakujo.db", rules=Rules.model_validate({"compare": compare}))
     days.say(BROKER, *noticed("1"), at="10:00:00")
     days.say(INVESTOR, *calculated("1"), at="10:00:01")
     days.say(BROKER, *noticed("2"), at="10:00:02")
@@ -43,7 +43,7 @@ def test_on_time_goes_by_the_clock_of_the_market(tmp_path: Path):
     since = date(2026, 1, 1)
     clock = ({"day": since, "at": time(0), "minutes": 0},)
     london = market(name="London", securities=("GB",), time_zone="Europe/London", clock=clock)
-    days = Days(tmp_path / "yakujo.db", markets=(london,))
+    days = TradeDays(tmp_path / "yakujo.db", markets=(london,))
     for name, isin, at in (
         ("1", "GB0002634946", "23:00:00"),
         ("2", "JP3633400001", "23:30:00"),
@@ -58,7 +58,7 @@ def test_on_time_goes_by_the_clock_of_the_market(tmp_path: Path):
 def test_agreed_by_the_calculation(tmp_path: Path):
     """The investor takes the shared calculation over, which the broker's figures are."""
     commission = {"tariffs": [{"bands": [{"rate": "0.0010"}]}]}
-    days = Days(tmp_path / "yakujo.db", rules=Rules.model_validate({"commission": commission}))
+    days = TradeDays(tmp_path / "yakujo.db", rules=Rules.model_validate({"commission": commission}))
     days.say(BROKER, *noticed("1"), at="10:00:00")
     days.say(INVESTOR, *calculated("1", funds=WRONG), at="10:00:10")
     days.say(
@@ -71,7 +71,7 @@ def test_agreed_by_the_calculation(tmp_path: Path):
     assert [f.agreed_by_calculation for f in found.funds] == [1, 1]
 
 
-def test_what_does_not_add_up_is_disqualified(days: Days):
+def test_what_does_not_add_up_is_disqualified(days: TradeDays):
     links = {"links": {"client_order": "1"}}
     days.say(BROKER, {"notice": "N1", **links}, at="10:00:00")
     days.say(BROKER, {"confirmation": "C1", "block": False, "funds": ["F1 20000"], **links}, at="10:01:00")
@@ -85,7 +85,7 @@ def test_what_does_not_add_up_is_disqualified(days: Days):
     }
 
 
-def test_who_is_left_alone_is_a_trade_of_its_own(days: Days):
+def test_who_is_left_alone_is_a_trade_of_its_own(days: TradeDays):
     """The side that spoke first takes its word back: one trade is gone, and the other side's half is open."""
     days.say(BROKER, *noticed("1"), at="10:00:00")
     days.say(INVESTOR, *calculated("1", funds=WRONG), at="10:01:00")
@@ -95,7 +95,7 @@ def test_who_is_left_alone_is_a_trade_of_its_own(days: Days):
     assert {(f.mismatches, f.dissolved, f.open) for f in found.fields} == {(1, 1, 0)}
 
 
-def test_who_is_left_and_finds_another_at_once_is_none(days: Days):
+def test_who_is_left_and_finds_another_at_once_is_none(days: TradeDays):
     """The investor's half, left by the one broker's message, is paired with the other in the same entry."""
     days.say(BROKER, *noticed("1"), at="10:00:00")
     days.say(BROKER, *noticed("2", links={}), at="10:01:00")
@@ -105,7 +105,7 @@ def test_who_is_left_and_finds_another_at_once_is_none(days: Days):
     assert (total.trades, total.cancelled, total.mismatched, total.unmatched) == (2, 1, 1, 0)
 
 
-def test_who_was_left_before_takes_nobody_along(days: Days):
+def test_who_was_left_before_takes_nobody_along(days: TradeDays):
     """The investor's first half lost its counterpart to a better one, and is taken back after that."""
     days.say(INVESTOR, *calculated("1", links={}), at="10:00:00")
     days.say(BROKER, *noticed("1", funds=WRONG), at="10:01:00")
@@ -117,7 +117,7 @@ def test_who_was_left_before_takes_nobody_along(days: Days):
     assert (total.trades, total.mismatched, total.cancelled, total.unmatched) == (2, 1, 1, 0)
 
 
-def test_who_speaks_first_and_is_left_stays_the_same_trade(days: Days):
+def test_who_speaks_first_and_is_left_stays_the_same_trade(days: TradeDays):
     days.say(BROKER, *noticed("1"), at="10:00:00")
     days.say(INVESTOR, *calculated("1", funds=WRONG), at="10:01:00")
     days.say(INVESTOR, {"cancellation": "X-1", "cancels": "A-1"}, at="10:02:00")
@@ -125,7 +125,7 @@ def test_who_speaks_first_and_is_left_stays_the_same_trade(days: Days):
     assert (total.trades, total.cancelled, total.unmatched, total.cancellations) == (1, 0, 1, 1)
 
 
-def test_dates_and_relationships_are_apart(days: Days):
+def test_dates_and_relationships_are_apart(days: TradeDays):
     """Two trade dates with two investors; each row has its own, and the total has all."""
     for investor, name, when in ((INVESTOR, "1", "2026-11-19"), (RIVAL, "2", "2026-11-20")):
         days.day = when
@@ -144,7 +144,7 @@ def test_dates_and_relationships_are_apart(days: Days):
     assert [card.counterparty for card in own.cards] == [BROKER]
 
 
-def test_a_match_on_another_day_is_late(days: Days):
+def test_a_match_on_another_day_is_late(days: TradeDays):
     days.say(BROKER, *noticed("1"), at="15:00:00")
     days.day = "2026-11-24"
     days.say(INVESTOR, *calculated("1"), at="09:00:00")
@@ -152,7 +152,7 @@ def test_a_match_on_another_day_is_late(days: Days):
     assert (total.on_time, total.late, total.on_time_share) == (0, 1, Decimal("0.0000"))
 
 
-def test_ranks(days: Days):
+def test_ranks(days: TradeDays):
     """Of 20 waits of 1 to 20 minutes, the tenth is the median, and the nineteenth the p95."""
     for number in range(1, 21):
         days.say(BROKER, *noticed(str(number), links={"client_order": f"O{number}"}), at="10:00:00")
@@ -168,7 +168,7 @@ def test_ranks(days: Days):
 def test_what_a_deadline_tells_again_counts_once(tmp_path: Path):
     """A change that waits, a mismatch and a lone half are told again at 15:00; none is counted twice."""
     rules = Rules.model_validate({"deadlines": {"remind_at": ["15:00:00"]}})
-    days = Days(tmp_path / "yakujo.db", rules=rules)
+    days = TradeDays(tmp_path / "yakujo.db", rules=rules)
     days.say(BROKER, *noticed("1"), at="10:00:00")
     days.say(INVESTOR, *calculated("1"), at="10:01:00")
     days.say(BROKER, {"cancellation": "X-1", "cancels": "B-1"}, at="10:02:00")
@@ -183,7 +183,7 @@ def test_what_a_deadline_tells_again_counts_once(tmp_path: Path):
     assert (after.total.cancellations_asked, after.total.change_waiting, after.total.mismatches) == (1, 1, 3)
 
 
-def test_an_affirmation_is_the_second_word(days: Days):
+def test_an_affirmation_is_the_second_word(days: TradeDays):
     """The investor states nothing of its own: it takes the broker's figures, 90 s after them."""
     days.say(BROKER, *noticed("1"), at="10:00:00")
     days.say(INVESTOR, {"affirmation": "Y-1", "answers": "B-1", "affirmed": True}, at="10:01:30")
@@ -191,7 +191,7 @@ def test_an_affirmation_is_the_second_word(days: Days):
     assert (card.trades, card.agreed, card.response.median_seconds) == (1, 1, Decimal("90.000"))
 
 
-def test_two_that_find_each_other_late_are_one(days: Days):
+def test_two_that_find_each_other_late_are_one(days: TradeDays):
     """Each side told alone first, as neither names the other; an amendment pairs them after 30 minutes."""
     days.say(BROKER, *noticed("1", links={"client_order": "O1"}), at="10:00:00")
     days.say(INVESTOR, *calculated("1", links={"client_order": "O2"}), at="10:10:00")

@@ -11,13 +11,13 @@ from typing import Any
 
 import pytest
 from audits import altered, own, stores, value
-from founding import BROKER, INVESTOR, RIVAL, network
+from network_setup import BROKER, INVESTOR, RIVAL, network
 
-from node.stats.compiling import Asked, assert_served, report
-from node.stats.counting import FiguresError
-from node.stats.replay_check import verified
+from node.stats.outcome_counter import StatisticsError
+from node.stats.replay_check import build_verified_report
 from node.stats.report import Figures, FiguresReport
-from node.stats.tables import tables, write_csv
+from node.stats.report_builder import StatsQuery, assert_served, build_report
+from node.stats.tables import build_tables, write_csv
 from node.store.store import read_store
 
 
@@ -29,11 +29,11 @@ def made(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
 
 def counted(store: Path, **asked: Any) -> FiguresReport:
     with closing(read_store(store)) as connection:
-        return report(connection, network(), Asked(**asked))
+        return build_report(connection, network(), StatsQuery(**asked))
 
 
 def checked(store: Path, sp: str, **asked: Any) -> FiguresReport:
-    return asyncio.run(verified(store, network(), own(sp), Asked(**asked)))
+    return asyncio.run(build_verified_report(store, network(), own(sp), StatsQuery(**asked)))
 
 
 def test_both_sides_nodes_count_the_same(made: dict[str, Path]):
@@ -67,7 +67,7 @@ def test_a_stranger_is_refused(made: dict[str, Path]):
     with closing(read_store(made["sp1"])) as connection:
         assert_served(connection, network(), "sp1", BROKER)
         for other in (INVESTOR, "529900NOBODY00000001"):
-            with pytest.raises(FiguresError, match=f"sp1 does not act for {other}"):
+            with pytest.raises(StatisticsError, match=f"sp1 does not act for {other}"):
                 assert_served(connection, network(), "sp1", other)
 
 
@@ -110,7 +110,7 @@ def test_an_outcome_that_is_gone_or_none_is_found(made: dict[str, Path], tmp_pat
     broken = altered(
         made["sp1"], tmp_path / "broken", "UPDATE outcome SET outcome = '{}' WHERE status = 'MISM'"
     )
-    with pytest.raises(FiguresError, match="run `yakujo audit`"):
+    with pytest.raises(StatisticsError, match="run `yakujo audit`"):
         counted(broken)
     found = checked(broken, "sp1").verification
     assert found is not None
@@ -122,7 +122,7 @@ def test_what_waits_to_be_judged_cannot_be_counted(made: dict[str, Path], tmp_pa
     last = counted(made["sp1"]).position
     insertion = "INSERT INTO deferred VALUES (:at, x'00', 0, NULL, NULL)"
     waiting = altered(made["sp1"], tmp_path, insertion, at=last - 2)
-    with pytest.raises(FiguresError, match=f"count up to {last - 3}"):
+    with pytest.raises(StatisticsError, match=f"count up to {last - 3}"):
         counted(waiting)
     assert counted(waiting, position=last - 3) == counted(made["sp1"], position=last - 3)
 
@@ -138,7 +138,7 @@ def test_what_waits_to_be_judged_cannot_be_counted(made: dict[str, Path], tmp_pa
 def test_what_was_not_written_so_is_not_counted(made: dict[str, Path], tmp_path: Path, damage: str):
     """One sentence, no figure; the audit says what it is, and the ledger still gives the figures."""
     damaged = altered(made["sp1"], tmp_path, damage)
-    with pytest.raises(FiguresError, match="yakujo audit"):
+    with pytest.raises(StatisticsError, match="yakujo audit"):
         counted(damaged)
     found = checked(damaged, "sp1")
     assert found.total == counted(made["sp1"]).total
@@ -154,7 +154,7 @@ def test_sheets_read_back_to_the_same_figures(made: dict[str, Path], tmp_path: P
     """Every number of the report stands in a sheet, and reads as the number that it is."""
     found = counted(made["sp1"], institution=BROKER)
     written = write_csv(found, tmp_path / "sheets")
-    assert {path.name for path in written} == {f"{table.name}.csv" for table in tables(found)}
+    assert {path.name for path in written} == {f"{table.name}.csv" for table in build_tables(found)}
     sheets = {path.stem: rows_of(path) for path in written}
     [total] = sheets["total"]
     assert {name: total[name] for name in Figures.model_fields if name in total} == {

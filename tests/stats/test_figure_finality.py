@@ -4,19 +4,18 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from beside import seen
-from founding import network
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import network
 from releases import finality, other_contract, worse
 from scene import Node, Scene, in_folder, running
+from store_reader import seen
 
-from node.commands.options import screen
-from node.commands.stats_screen import print_figures
-from node.stats.compiling import Asked
-from node.stats.compiling import report as figures_of
-from node.stats.finality import finality_at
+from node.commands.options import make_console
+from node.commands.stats_output import print_stats
+from node.stats.finality import read_finality
 from node.stats.report import FiguresReport
+from node.stats.report_builder import StatsQuery, build_report
 from node.store.store import STORE_FILE, read_store
 
 
@@ -27,14 +26,14 @@ def scene(tmp_path: Path) -> Scene:
 
 def counted(node: Node, position: int | None = None) -> FiguresReport:
     with closing(read_store(node.folder / STORE_FILE)) as connection:
-        return figures_of(connection, network(), Asked(position=position))
+        return build_report(connection, network(), StatsQuery(position=position))
 
 
 def certainties(node: Node) -> list[str]:
     """How far each decision holds by what was attested, in order."""
     positions = [at for (at,) in node.rows("SELECT position FROM decided ORDER BY position")]
     with closing(read_store(node.folder / STORE_FILE)) as connection:
-        found = finality_at(connection, node.head().size - 1)
+        found = read_finality(connection, node.head().size - 1)
         return [found.of(at).value for at in positions]
 
 
@@ -75,5 +74,5 @@ async def test_what_is_disputed_is_neither_agreed_nor_open(scene: Scene, capsys:
             assert (total.funds, total.funds_matched) == (2, 0)
             assert [(fund.agreed_exactly, fund.open) for fund in found.funds] == [(0, 1), (0, 1)]
         with seen(scene.sp1) as view:
-            print_figures(screen(), view, found)
+            print_stats(make_console(), view, found)
         assert "1 (disputed 1)" in capsys.readouterr().out

@@ -4,23 +4,23 @@ from decimal import Decimal
 from pathlib import Path
 
 import pytest
-from founding import BROKER, INVESTOR, network
-from told_days import Days, by, calculated, noticed
+from network_setup import BROKER, INVESTOR, network
+from trade_days import TradeDays, by, calculated, noticed
 
 from canonical.message import Role
 from canonical.problems import Rule
-from node.stats.counting import FiguresError
+from node.stats.outcome_counter import StatisticsError
 from node.stats.report import Figures, FundFigures, RuleFigures, Span
 
 WRONG = ("F1 20000 commission=50000", "F2 10000")  # commission, consumption tax and net of F1 part
 
 
 @pytest.fixture
-def days(tmp_path: Path) -> Days:
-    return Days(tmp_path / "yakujo.db")
+def days(tmp_path: Path) -> TradeDays:
+    return TradeDays(tmp_path / "yakujo.db")
 
 
-def a_day(days: Days) -> dict[str, int]:
+def a_day(days: TradeDays) -> dict[str, int]:
     """One of everything; positions by what a test asks for."""
     days.say(BROKER, *noticed("1"), at="09:30:00")
     days.say(INVESTOR, *calculated("1"), at="10:00:00")  # agreed at once; answered after 1,800 s
@@ -89,7 +89,7 @@ TOTAL = Figures(
 )
 
 
-def test_a_day_by_hand(days: Days):
+def test_a_day_by_hand(days: TradeDays):
     a_day(days)
     found = days.report()
     assert found.total == TOTAL
@@ -103,7 +103,7 @@ def test_a_day_by_hand(days: Days):
     assert (pair.broker, pair.investor, pair.figures) == (BROKER, INVESTOR, TOTAL)
 
 
-def test_reasons_by_hand(days: Days):
+def test_reasons_by_hand(days: TradeDays):
     """By field, cause, fund and rule: 2 was ended by the broker, 3 by the investor, 4 is open."""
     a_day(days)
     found = days.report()
@@ -127,7 +127,7 @@ def test_reasons_by_hand(days: Days):
     )
 
 
-def test_a_scorecard_by_hand(days: Days):
+def test_a_scorecard_by_hand(days: TradeDays):
     """What a broker sees of its investor, and the investor of its broker: the same numbers, turned round."""
     a_day(days)
     [card] = days.report(institution=BROKER).cards
@@ -148,7 +148,7 @@ def test_a_scorecard_by_hand(days: Days):
     ]
 
 
-def test_on_time_is_what_is_asked_for(days: Days):
+def test_on_time_is_what_is_asked_for(days: TradeDays):
     """By 15:00: 1 and 2, which were agreed at 10 and at 11; by 16:10 all five."""
     a_day(days)
     for until, on_time in (("09:59:59", 0), ("10:00", 1), ("15:00", 2), ("15:10", 3), ("16:10", 5)):
@@ -156,7 +156,7 @@ def test_on_time_is_what_is_asked_for(days: Days):
         assert (found.on_time, found.late) == (on_time, 5 - on_time), until
 
 
-def test_at_an_earlier_position_the_earlier_figures_come_out(days: Days):
+def test_at_an_earlier_position_the_earlier_figures_come_out(days: TradeDays):
     """While 2 differed, once 6 was cancelled, while 8 waits; all the same as a ledger that ended there."""
     at = a_day(days)
     then = days.report(position=at["mismatched"]).total
@@ -169,25 +169,25 @@ def test_at_an_earlier_position_the_earlier_figures_come_out(days: Days):
     assert (then.change_waiting, then.changes_refused, then.amended_after_match) == (1, 0, 1)
     whole = days.report()
     assert days.report(position=whole.position) == whole
-    with pytest.raises(FiguresError, match=f"last ledger entry is number {whole.position}"):
+    with pytest.raises(StatisticsError, match=f"last ledger entry is number {whole.position}"):
         days.report(position=whole.position + 1)
 
 
-def test_every_position_is_as_if_the_ledger_ended_there(days: Days, tmp_path: Path):
+def test_every_position_is_as_if_the_ledger_ended_there(days: TradeDays, tmp_path: Path):
     a_day(days)
-    shorter = Days(tmp_path / "shorter.db")
+    shorter = TradeDays(tmp_path / "shorter.db")
     for position in range(6):
         days.tell_to(shorter, position)
         assert shorter.report() == days.report(position=position)
 
 
-def test_nothing_was_said(days: Days):
+def test_nothing_was_said(days: TradeDays):
     found = days.report()
     assert (found.position, found.time, found.contracts, found.days) == (-1, None, (), ())
     assert found.total == Figures()
 
 
-def test_it_says_what_it_is_of(days: Days):
+def test_it_says_what_it_is_of(days: TradeDays):
     """Whoever has the ledger can come to the same: which, how far, by which contracts."""
     a_day(days)
     found = days.report()

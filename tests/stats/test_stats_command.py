@@ -11,7 +11,7 @@ from rich.console import Console
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
 from node.commands import stats as stats_command
-from node.network.loading import load_network
+from node.network.loader import load_network
 
 PAGE = Path(__file__).parent.parent.parent / "docs" / "operators" / "statistics.md"
 pytestmark = pytest.mark.xdist_group("running node")
@@ -73,7 +73,7 @@ def test_institutions_of_this_provider_alone(node: Daemon):
 def test_every_word_is_whole_in_a_window_of_80_columns(monkeypatch: pytest.MonkeyPatch, node: Daemon):
     """Columns for which there is no room stand below."""
     narrow = Console(file=StringIO(), width=80, force_terminal=True, color_system=None)
-    monkeypatch.setattr(stats_command, "screen", lambda: narrow)
+    monkeypatch.setattr(stats_command, "make_console", lambda: narrow)
     assert yakujo("stats", node.folder, "--institution", lei_of(node)).returncode == 0
     words = narrow.file.getvalue().split()
     assert {"2026-11-20", "tolerance", "calculated", "cancelled", "cancellations", "median"} <= set(words)

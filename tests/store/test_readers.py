@@ -7,38 +7,38 @@ from pathlib import Path
 import pytest
 
 from node.store.file import STORE_FILE
-from node.store.readers import Readers
-from node.store.store import Store, StoreError, close_store, keep_setting, open_store, setting
+from node.store.reader_pool import ReaderPool
+from node.store.store import Store, StoreError, close_store, open_store, read_setting, save_setting
 
 
 def keep(path: Path, value: str) -> None:
     connection = open_store(path)
-    keep_setting(connection, "said", value)
+    save_setting(connection, "said", value)
     close_store(connection, path)
 
 
-def said(readers: Readers) -> str | None:
-    with readers.moment() as connection:
-        return setting(connection, "said")
+def said(readers: ReaderPool) -> str | None:
+    with readers.snapshot() as connection:
+        return read_setting(connection, "said")
 
 
 def test_a_kept_connection_sees_what_was_written_since(tmp_path: Path):
     path = tmp_path / STORE_FILE
     keep(path, "first")
-    with closing(Readers(path)) as readers:
-        with readers.moment() as first:
-            assert setting(first, "said") == "first"
+    with closing(ReaderPool(path)) as readers:
+        with readers.snapshot() as first:
+            assert read_setting(first, "said") == "first"
         keep(path, "second")
-        with readers.moment() as second:
+        with readers.snapshot() as second:
             assert second is first
-            assert setting(second, "said") == "second"
+            assert read_setting(second, "said") == "second"
 
 
 def test_a_store_that_was_brought_back_is_read_in_the_place_of_the_old_one(tmp_path: Path):
     path = tmp_path / STORE_FILE
     keep(path, "old")
     keep(tmp_path / "saved.db", "saved")
-    with closing(Readers(path)) as readers:
+    with closing(ReaderPool(path)) as readers:
         assert said(readers) == "old"
         (tmp_path / "saved.db").replace(path)
         assert said(readers) == "saved"
@@ -49,13 +49,13 @@ def test_a_store_that_was_brought_back_is_read_in_the_place_of_the_old_one(tmp_p
 
 def test_a_question_leaves_nothing_to_the_next_one(tmp_path: Path):
     keep(tmp_path / STORE_FILE, "kept")
-    with closing(Readers(tmp_path / STORE_FILE)) as readers:
-        with readers.moment() as connection:
+    with closing(ReaderPool(tmp_path / STORE_FILE)) as readers:
+        with readers.snapshot() as connection:
             connection.execute("CREATE TEMP TABLE found AS SELECT * FROM setting")
             connection.set_progress_handler(lambda: True, 1)
-        with readers.moment() as connection:
+        with readers.snapshot() as connection:
             connection.execute("CREATE TEMP TABLE found AS SELECT * FROM setting")
-        with pytest.raises(ZeroDivisionError), readers.moment() as failed:
+        with pytest.raises(ZeroDivisionError), readers.snapshot() as failed:
             1 / 0  # noqa: B018 - the question is at fault
         with pytest.raises(sqlite3.ProgrammingError, match="closed"):
             failed.execute("SELECT 1")
@@ -64,8 +64,8 @@ def test_a_question_leaves_nothing_to_the_next_one(tmp_path: Path):
 
 async def test_the_log_is_emptied_while_connections_are_kept(tmp_path: Path):
     async with Store(tmp_path / STORE_FILE) as store:
-        with closing(Readers(tmp_path / STORE_FILE)) as readers:
+        with closing(ReaderPool(tmp_path / STORE_FILE)) as readers:
             assert said(readers) is None
-            await store.write(lambda connection: keep_setting(connection, "said", "now"))
-            assert await store.empty_log()
+            await store.write(lambda connection: save_setting(connection, "said", "now"))
+            assert await store.truncate_wal()
             assert said(readers) == "now"

@@ -54,7 +54,10 @@ def test_mappings_read_what_they_read(samples: Path):
     assert cases
     for case in cases:
         [file] = case.glob("message.*")
-        found = [golden.shown(read) for read in golden.said(golden.name_of(case), golden.native_bytes(file))]
+        found = [
+            golden.to_example_json(read)
+            for read in golden.said(golden.name_of(case), golden.native_bytes(file))
+        ]
         expected = json.loads((case / "said.json").read_text(encoding="utf-8"))
         for now, then in zip(found, expected, strict=True):
             if then["problems"]:

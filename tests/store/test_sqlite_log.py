@@ -6,10 +6,10 @@ from pathlib import Path
 
 from damage import fill
 
-from node.store.seal import wal_of
+from node.store.seal import wal_path
 from node.store.sqlite_log import read_log
 from node.store.sqlite_pages import PAGE_BYTES
-from node.store.store import close_store, each, open_store
+from node.store.store import close_store, fetch_all, open_store
 
 HEAD_BYTES = 32
 
@@ -21,22 +21,22 @@ def test_a_node_that_is_killed_right_behind_a_new_head_starts_again(tmp_path: Pa
     with closing(open_store(path)) as connection:
         fill(connection, 1, 40)
         connection.execute("PRAGMA wal_checkpoint(RESTART)")
-        older = wal_of(path).read_bytes()
+        older = wal_path(path).read_bytes()
         store = path.read_bytes()
         fill(connection, 41, 41)
-        newer = wal_of(path).read_bytes()
+        newer = wal_path(path).read_bytes()
     assert newer[:HEAD_BYTES] != older[:HEAD_BYTES], "the log was begun anew"
     killed = tmp_path / path.name
     killed.write_bytes(store)
-    wal_of(killed).write_bytes(newer[:HEAD_BYTES] + older[HEAD_BYTES:])
-    with wal_of(killed).open("rb") as file:
+    wal_path(killed).write_bytes(newer[:HEAD_BYTES] + older[HEAD_BYTES:])
+    with wal_path(killed).open("rb") as file:
         log = read_log(file, PAGE_BYTES)
     assert log is not None
-    assert (log.is_damaged, log.committed()) == (False, ())
+    assert (log.is_damaged, log.committed_frames()) == (False, ())
     with closing(open_store(killed)) as connection:
         assert messages(connection) == 40
         close_store(connection, killed)
 
 
 def messages(connection: sqlite3.Connection) -> int:
-    return int(each(connection, "SELECT COUNT(*) FROM raw")[0][0])
+    return int(fetch_all(connection, "SELECT COUNT(*) FROM raw")[0][0])

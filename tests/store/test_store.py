@@ -16,11 +16,11 @@ from node.store.store import (
     Store,
     StoreError,
     StoreFullError,
-    each,
-    keep_setting,
+    fetch_all,
     open_store,
+    read_setting,
     read_store,
-    setting,
+    save_setting,
 )
 
 
@@ -32,7 +32,7 @@ async def store(tmp_path: Path) -> AsyncIterator[Store]:
 
 def keeping(name: str, *, fails: Exception | None = None) -> object:
     def job(connection: sqlite3.Connection) -> str:
-        keep_setting(connection, name, "kept")
+        save_setting(connection, name, "kept")
         if fails is not None:
             raise fails
         return name
@@ -59,15 +59,15 @@ async def together(store: Store, *jobs: object) -> list[object]:
 
 async def kept(store: Store) -> set[str]:
     return await store.write(
-        lambda connection: {row[0] for row in each(connection, "SELECT name FROM setting")}
+        lambda connection: {row[0] for row in fetch_all(connection, "SELECT name FROM setting")}
     )
 
 
 async def test_what_is_written_is_there_for_others_at_once(store: Store, tmp_path: Path):
     """Another process reads what a client was told is stored."""
-    await store.write(lambda connection: keep_setting(connection, "a", "1"))
+    await store.write(lambda connection: save_setting(connection, "a", "1"))
     connection = read_store(tmp_path / STORE_FILE)
-    assert setting(connection, "a") == "1"
+    assert read_setting(connection, "a") == "1"
     connection.close()
 
 
@@ -83,7 +83,7 @@ async def test_what_is_deleted_is_written_nowhere_else(store: Store, tmp_path: P
                 files.add(str(link.readlink()))
         return {name for name in files if "etilqs" in name or str(tmp_path) in name}
 
-    await store.write(lambda connection: keep_setting(connection, "large", "x" * 2**20))
+    await store.write(lambda connection: save_setting(connection, "large", "x" * 2**20))
     _, opened = await together(store, keeping("before"), delete_and_look)
     file = str(tmp_path / STORE_FILE)
     assert opened == {str(tmp_path), file, f"{file}-wal", f"{file}-shm"}  # of the folder the lock alone

@@ -19,9 +19,9 @@ from damage import (
 )
 
 from node.store import integrity as store_check
-from node.store.seal import seal_of, wal_of
+from node.store.seal import seal_path, wal_path
 from node.store.sqlite_pages import PAGE_BYTES
-from node.store.store import Store, StoreDamagedError, each, keep_setting, open_store
+from node.store.store import Store, StoreDamagedError, fetch_all, open_store, save_setting
 
 
 def messages(connection: sqlite3.Connection) -> int:
@@ -38,7 +38,7 @@ def test_a_killed_node_starts_again(tmp_path: Path):
 @pytest.mark.parametrize("table", ["archive", "raw"])
 def test_a_flipped_bit_in_a_block_or_a_message_is_found(tmp_path: Path, table: str):
     path = sealed_store(tmp_path, messages=50)
-    seal_of(path).unlink()
+    seal_path(path).unlink()
     flip_in_table(path, table, raw_message(49))
     noun = "raw message" if table == "raw" else "block"
     with pytest.raises(StoreDamagedError, match=f"{noun} 49 is not what was stored.*yakujo restore"):
@@ -51,7 +51,7 @@ def test_of_a_very_large_store_the_newest_is_looked_at(
 ):
     """The rest is the nightly scrub's, so that a start takes no longer than it may; a cut is always seen."""
     path = sealed_store(tmp_path, messages=30)
-    seal_of(path).unlink()
+    seal_path(path).unlink()
     monkeypatch.setattr(store_check, "WHOLE_BYTES_MAX", 0)
     monkeypatch.setattr(store_check, "NEWEST_BYTES_MAX", len(raw_message(30)) + 1)
     flip_in(path, raw_message(30 - first))
@@ -67,7 +67,7 @@ def test_of_a_very_large_store_the_newest_is_looked_at(
 
 def test_a_cut_is_found(tmp_path: Path):
     path = sealed_store(tmp_path, messages=250)
-    seal_of(path).unlink()
+    seal_path(path).unlink()
     cut(path, 2**20)
     with pytest.raises(StoreDamagedError, match=rf"{2**20 // PAGE_BYTES} of its .* pages are cut off"):
         open_store(path)
@@ -79,16 +79,16 @@ def test_a_store_cut_to_nothing_is_not_begun_anew(tmp_path: Path):
     cut(path, path.stat().st_size)
     with pytest.raises(StoreDamagedError, match="its log"):
         open_store(path)
-    assert wal_of(path).stat().st_size > 0
+    assert wal_path(path).stat().st_size > 0
 
 
 def test_damage_to_the_structure_is_found(tmp_path: Path):
     """A row that leads nowhere, a page that is none: SQLite's own check says so."""
     path = sealed_store(tmp_path, messages=30)
-    seal_of(path).unlink()
+    seal_path(path).unlink()
     with closing(sqlite3.connect(path)) as connection:
         query = "SELECT rootpage FROM sqlite_master WHERE name = 'sqlite_autoindex_delivery_1'"
-        ((root,),) = each(connection, query)
+        ((root,),) = fetch_all(connection, query)
     flip(path, (root - 1) * PAGE_BYTES * 8)
     with pytest.raises(StoreDamagedError, match="SQLite"):
         open_store(path)
@@ -97,7 +97,7 @@ def test_damage_to_the_structure_is_found(tmp_path: Path):
 def test_a_rotten_log_is_found(tmp_path: Path):
     """SQLite would silently pass over all that was committed after the broken place."""
     path = killed_store(tmp_path, 10, 20, 30)
-    flip_in(wal_of(path), raw_message(5))
+    flip_in(wal_path(path), raw_message(5))
     with pytest.raises(StoreDamagedError, match="its log is damaged"):
         open_store(path)
 
@@ -105,7 +105,7 @@ def test_a_rotten_log_is_found(tmp_path: Path):
 @pytest.mark.parametrize("place", [8, 16, 33, 40])
 def test_a_rotten_head_of_the_log_or_of_a_frame_is_found(tmp_path: Path, place: int):
     path = killed_store(tmp_path, 10, 20, 30)
-    flip(wal_of(path), place * 8)
+    flip(wal_path(path), place * 8)
     with pytest.raises(StoreDamagedError, match="its log is damaged"):
         open_store(path)
 
@@ -115,9 +115,9 @@ def test_a_last_transaction_that_never_came_to_the_disk_is_no_damage(tmp_path: P
     """The power failed while it was written: nobody was told that it was stored, and no person is needed."""
     path = killed_store(tmp_path, 10, 20, 30)
     if how == "flip":
-        flip_in(wal_of(path), raw_message(25))
+        flip_in(wal_path(path), raw_message(25))
     else:
-        cut(wal_of(path), 5000)
+        cut(wal_path(path), 5000)
     with closing(open_store(path)) as connection:
         assert messages(connection) == 20
 
@@ -131,9 +131,9 @@ def test_a_log_that_was_begun_anew_is_whole(tmp_path: Path):
         connection.execute("PRAGMA wal_checkpoint(RESTART)")
         fill(connection, 41, 43)
         fill(connection, 44, 45)
-        assert list(store_check.damage_to_files(path)) == []
-        flip_in(wal_of(path), b"message 42 " * 3)
-        assert list(store_check.damage_to_files(path)) != []
+        assert list(store_check.find_file_damage(path)) == []
+        flip_in(wal_path(path), b"message 42 " * 3)
+        assert list(store_check.find_file_damage(path)) != []
 
 
 async def test_damage_met_while_running_ends_the_node(tmp_path: Path):
@@ -142,10 +142,10 @@ async def test_damage_met_while_running_ends_the_node(tmp_path: Path):
     async with Store(path) as store:
         overwrite(path, leaf_pages(path, "raw")[-1])
         with pytest.raises(StoreDamagedError, match="yakujo restore"):
-            await store.write(lambda connection: each(connection, "SELECT SUM(length(bytes)) FROM raw"))
+            await store.write(lambda connection: fetch_all(connection, "SELECT SUM(length(bytes)) FROM raw"))
         with pytest.raises(StoreDamagedError):
-            await store.write(lambda connection: keep_setting(connection, "a", "1"))
-    assert not seal_of(path).exists()
+            await store.write(lambda connection: save_setting(connection, "a", "1"))
+    assert not seal_path(path).exists()
     with pytest.raises(StoreDamagedError):
         open_store(path)
 
@@ -154,7 +154,7 @@ async def test_a_job_may_find_the_damage(tmp_path: Path):
     """What a job reads may carry a digest of its own."""
 
     def job(connection: sqlite3.Connection) -> None:
-        keep_setting(connection, "a", "1")
+        save_setting(connection, "a", "1")
         raise StoreDamagedError(tmp_path, "record 1 is not what was stored")
 
     path = sealed_store(tmp_path)
@@ -162,6 +162,6 @@ async def test_a_job_may_find_the_damage(tmp_path: Path):
         for _ in range(2):
             with pytest.raises(StoreDamagedError, match="record 1"):
                 await store.write(job)
-    assert not seal_of(path).exists()
+    assert not seal_path(path).exists()
     with closing(open_store(path)) as connection:
-        assert each(connection, "SELECT * FROM setting WHERE name = 'a'") == []
+        assert fetch_all(connection, "SELECT * FROM setting WHERE name = 'a'") == []

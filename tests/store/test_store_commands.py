@@ -13,9 +13,9 @@ from running_node import free_ports, yakujo
 
 from node.commands.restore import restore
 from node.commands.scrub import scrub
-from node.setup.data_folder import alone
+from node.setup.data_folder import lock_data_folder
 from node.setup.settings import SettingsError
-from node.store.seal import seal_of
+from node.store.seal import seal_path
 from node.store.store import STORE_FILE, StoreDamagedError, StoreError
 
 
@@ -55,7 +55,7 @@ def test_a_scrub_says_how_much_and_how_fast(folder: Path):
 
 
 def test_a_scrub_names_the_block(folder: Path):
-    with alone(folder / "data"):  # beside a running node too
+    with lock_data_folder(folder / "data"):  # beside a running node too
         flip_in_table(store(folder), "archive", raw_message(49))
         code, printed = run(scrub, folder)
     assert code == 1
@@ -77,7 +77,7 @@ def test_a_restore_tells_what_was_kept_and_what_comes_next(folder: Path):
     assert code == 0
     assert "The old store is in" in printed
     assert "Next: `yakujo run`" in printed
-    assert seal_of(store(folder)).exists()
+    assert seal_path(store(folder)).exists()
 
 
 def test_a_restore_tells_what_was_lost_and_who_must_send_it_again(folder: Path):
@@ -106,5 +106,5 @@ def test_a_restore_after_a_cut_and_of_nothing(folder: Path):
 
 
 def test_a_restore_beside_a_running_node_is_refused(folder: Path):
-    with alone(folder / "data"), pytest.raises(SettingsError, match="running"):
+    with lock_data_folder(folder / "data"), pytest.raises(SettingsError, match="running"):
         run(restore, folder, "--no-catch-up")

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 from damage import put, raw_message
 
-from node.store.seal import seal_of
-from node.store.store import STORE_FILE, Store, StoreError, StoreFullError, each, open_store, read_store
+from node.store.seal import seal_path
+from node.store.store import STORE_FILE, Store, StoreError, StoreFullError, fetch_all, open_store, read_store
 
 BYTES = 8 * 2**20
 
@@ -73,7 +73,7 @@ async def stored_until_full(store: Store) -> int:
 
 
 def numbers(connection: sqlite3.Connection) -> list[int]:
-    return [row[0] for row in each(connection, "SELECT id FROM raw ORDER BY id")]
+    return [row[0] for row in fetch_all(connection, "SELECT id FROM raw ORDER BY id")]
 
 
 async def test_a_full_disk_loses_nothing_and_with_room_again_all_goes_on(small_disk: Path):
@@ -116,13 +116,13 @@ async def test_a_node_that_ends_on_a_full_disk_starts_again(small_disk: Path):
     async with Store(path) as store:
         await store.write(keeping(1))
         ballast = occupy(small_disk)
-    assert not seal_of(path).exists()
+    assert not seal_path(path).exists()
     with closing(read_store(path)) as connection:
         assert numbers(connection) == [1]
     ballast.unlink()
     async with Store(path) as store:
         assert await store.write(numbers) == [1]
-    assert seal_of(path).exists()
+    assert seal_path(path).exists()
 
 
 async def test_a_start_on_a_full_disk_says_so(small_disk: Path):

@@ -40,7 +40,7 @@ async def test_no_question_reads_all_that_was_kept(tmp_path: Path, monkeypatch: 
         asked[text] = asked.get(text, 0) + 1
         return sqlite3.Connection.execute(connection, text, *given)
 
-    monkeypatch.setattr(connections.Connection, "execute", execute, raising=False)
+    monkeypatch.setattr(connections.StoreConnection, "execute", execute, raising=False)
     scene = in_folder(tmp_path, MemoryLedger())
     scene.sp2.clients = (speaking_json("investor"),)
     async with running(scene):

@@ -17,17 +17,17 @@ from hypothesis import strategies as st
 from node.store import seal as store_seal
 from node.store import store as store_module
 from node.store.migrations import FIRST_VERSION, SCHEMA_VERSION
-from node.store.seal import read_seal, seal_of, wal_of
+from node.store.seal import read_seal, seal_path, wal_path
 from node.store.store import (
     STORE_FILE,
     Store,
     StoreDamagedError,
     StoreVersionError,
     close_store,
-    keep_setting,
     open_store,
+    read_setting,
     read_store,
-    setting,
+    save_setting,
 )
 
 
@@ -58,7 +58,7 @@ def test_a_flipped_bit_in_the_seal_condemns_no_store(
     """The store is whole: it is looked over as after a crash, and opened."""
     folder = tmp_path_factory.mktemp("flipped")
     path = copied(sealed, folder)
-    flip(seal_of(path), place % (8 * seal_of(path).stat().st_size))
+    flip(seal_path(path), place % (8 * seal_path(path).stat().st_size))
     open_store(path).close()
     shutil.rmtree(folder)
 
@@ -98,13 +98,13 @@ async def test_a_clean_end_seals_and_a_start_breaks_the_seal(tmp_path: Path):
     path = tmp_path / STORE_FILE
     for _ in range(2):
         async with Store(path) as store:
-            assert not seal_of(path).exists()
-            await store.write(lambda connection: keep_setting(connection, "a", "1"))
+            assert not seal_path(path).exists()
+            await store.write(lambda connection: save_setting(connection, "a", "1"))
         assert read_seal(path) is not None
-        assert stat.S_IMODE(seal_of(path).stat().st_mode) == 0o600
-        assert not wal_of(path).exists()
+        assert stat.S_IMODE(seal_path(path).stat().st_mode) == 0o600
+        assert not wal_path(path).exists()
     with closing(read_store(path)) as reader:  # it leaves files beside the store, and does no harm
-        assert setting(reader, "a") == "1"
+        assert read_setting(reader, "a") == "1"
     open_store(path).close()
 
 
@@ -143,7 +143,7 @@ def test_of_a_very_large_store_the_oldest_is_left_to_the_scrub(
     flip(path, 8 * (place % size))
     seal = read_seal(path)
     assert seal is not None
-    assert (store_seal.fault_under(seal, path) is not None) == found
+    assert (store_seal.find_seal_mismatch(seal, path) is not None) == found
 
 
 @pytest.mark.parametrize("version", [FIRST_VERSION - 1, SCHEMA_VERSION + 1])
@@ -160,7 +160,7 @@ def test_another_release_s_store_is_refused_and_left_alone(tmp_path: Path, versi
             open_store(path)
         with pytest.raises(StoreVersionError, match=word):
             read_store(path)
-        seal_of(path).unlink(missing_ok=True)
+        seal_path(path).unlink(missing_ok=True)
     assert path.read_bytes() == before
 
 

@@ -6,15 +6,15 @@ from datetime import date
 from pathlib import Path
 from typing import Any
 
-from founding import network
+from network_setup import network
 
-from node.api.shown_trades import TradesAsked
-from node.api.trades import page_of_trades
-from node.clients.reading_rights import Right, Rights
-from node.inspection.view import View
+from node.api.trade_models import TradeListQuery
+from node.api.trades import load_trade_list
+from node.clients.permissions import AccessRights, Permission
+from node.inspection.store_reader import StoreReader
 from node.setup.settings import ExternalLedger, NodeSettings
+from node.store.archived_days import read_store
 from node.store.connections import connect
-from node.store.sealed_days import read_store
 from node.store.store import STORE_FILE
 from node.trade_index.file import INDEX_FILE
 from node.trade_index.index import TradeIndex
@@ -23,24 +23,24 @@ LONG = 60.0  # seconds: as long as it takes
 
 
 @contextmanager
-def viewed(folder: Path) -> Iterator[View]:
+def viewed(folder: Path) -> Iterator[StoreReader]:
     """The store in a folder, as of now."""
     nowhere = ExternalLedger(kind="external", servers=("-",), user="-", password_file=Path("/unused"))
     settings = NodeSettings(sp="sp1", data_folder=folder, ledger=nowhere)
     connection = read_store(folder / STORE_FILE)
     try:
         connection.execute("BEGIN")
-        yield View(settings, network(), connection)
+        yield StoreReader(settings, network(), connection)
     finally:
         connection.close()
 
 
-def listed(view: View, institution: str) -> dict[str, Any]:
+def listed(view: StoreReader, institution: str) -> dict[str, Any]:
     """What the API lists, by the ids of trades."""
-    rights = Rights("client", institution, frozenset(Right))
+    rights = AccessRights("client", institution, frozenset(Permission))
     found, before = {}, None
     while True:
-        page = page_of_trades(view, rights, TradesAsked(limit=100, before=before))
+        page = load_trade_list(view, rights, TradeListQuery(limit=100, before=before))
         found |= {trade.trade: facts(trade) for trade in page.trades}
         if (before := page.next) is None:
             return found
@@ -49,7 +49,7 @@ def listed(view: View, institution: str) -> dict[str, Any]:
 def indexed(index: TradeIndex, institution: str, *days: date) -> dict[str, Any]:
     """What the index has of these trade dates."""
     return {
-        trade.id: facts(trade) for day in days for trade in index.of_day(institution, day, only_open=False)
+        trade.id: facts(trade) for day in days for trade in index.list_day(institution, day, only_open=False)
     }
 
 

@@ -5,8 +5,8 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-from founding import BROKER, INVESTOR
-from told_days import Days, calculated, noticed
+from network_setup import BROKER, INVESTOR
+from trade_days import TradeDays, calculated, noticed
 
 from node.store.connections import connect
 from node.store.store import STORE_FILE
@@ -21,7 +21,7 @@ class Talk:
     def __init__(self, folder: Path, contract: str, seed: int) -> None:
         self.chance = Random(seed)
         self.store = folder / STORE_FILE
-        self.days = Days(self.store)
+        self.days = TradeDays(self.store)
         self.days._contract.contract = contract
         self.said: list[tuple[str, str]] = []
 

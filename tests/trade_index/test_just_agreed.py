@@ -5,10 +5,10 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from founding import BROKER, INVESTOR
 from listed import LONG, contents, indexed, listed, viewed
+from network_setup import BROKER, INVESTOR
 from scene import DAY
-from told_days import Days, calculated, noticed
+from trade_days import TradeDays, calculated, noticed
 
 from node.store.connections import connect
 from node.store.store import STORE_FILE
@@ -20,7 +20,7 @@ class Talk:
     """Two sides that speak of trades by their names."""
 
     def __init__(self, folder: Path) -> None:
-        self.days = Days(folder / STORE_FILE)
+        self.days = TradeDays(folder / STORE_FILE)
         self.minute = 0
 
     def say(self, sender: str, *names: str) -> None:
@@ -54,15 +54,15 @@ def test_it_is_counted_and_then_listed(talk: Talk, tmp_path: Path):
         written = contents(tmp_path)
         for sender, names in ((BROKER, "34"), (BROKER, "2"), (INVESTOR, "23")):
             talk.say(sender, *names)
-            with viewed(tmp_path) as view, index.with_news(view, LONG):
+            with viewed(tmp_path) as view, index.with_pending(view, LONG):
                 expected = listed(view, BROKER)
                 counts = Counter(trade["status"] for trade in expected.values())
                 assert index.counted(BROKER, DAY) == counts
         assert counts == {"MAGR": 3, "NMAT": 1}
         assert contents(tmp_path) == written  # it was only counted
         with viewed(tmp_path) as view:
-            with index.with_news(view, LONG):
-                found = index.of_day(BROKER, DAY, only_open=True)
+            with index.with_pending(view, LONG):
+                found = index.list_day(BROKER, DAY, only_open=True)
                 assert [one.broker_references for one in found] == [("B-4",)]
             index.catch_up(view, LONG)
             assert indexed(index, BROKER, DAY) == expected

@@ -8,20 +8,20 @@ from pathlib import Path
 from threading import Timer
 
 import pytest
-from forging import say, stated
-from founding import BROKER, INVESTOR, identity_of
+from forged_blocks import say, stated
 from listed import LONG, indexed, listed, viewed
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, identity_of
 from scene import DAY, in_folder, running, until
-from told_days import Days, noticed
+from trade_days import TradeDays, noticed
 
-from node.network.act import Shred
+from node.network.act import DestroyDay
 from node.store.connections import connect
 from node.store.store import STORE_FILE
-from node.trade_index.asked import Search
 from node.trade_index.file import INDEX_FILE
 from node.trade_index.index import TradeIndex
+from node.trade_index.search_query import SearchQuery
 
 
 async def test_nothing_is_left_of_a_destroyed_day(tmp_path: Path):
@@ -45,7 +45,7 @@ async def test_nothing_is_left_of_a_destroyed_day(tmp_path: Path):
             assert b"XQZ-1" in bytes_of(folder)
             for lei in (BROKER, INVESTOR):
                 await say(
-                    scene, scene.sp2, stated(Shred(institution=lei, number=1, day=DAY), identity_of(lei))
+                    scene, scene.sp2, stated(DestroyDay(institution=lei, number=1, day=DAY), identity_of(lei))
                 )
             await until(lambda: b"XQZ-1" not in bytes_of(folder))  # the node has seen to it
             await scene.settled()
@@ -71,17 +71,17 @@ def letters(folder: Path) -> set[str]:
         return {term for (term,) in connection.execute("SELECT term FROM temp.known")}
 
 
-def a_day(folder: Path, *names: str) -> Days:
+def a_day(folder: Path, *names: str) -> TradeDays:
     """A new store with trades of these names."""
     folder.mkdir(exist_ok=True)
-    days = Days(folder / STORE_FILE)
+    days = TradeDays(folder / STORE_FILE)
     with closing(connect(days.path)) as connection:
         connection.execute("PRAGMA journal_mode = WAL")
     goes_on(days, *names)
     return days
 
 
-def goes_on(days: Days, *names: str) -> None:
+def goes_on(days: TradeDays, *names: str) -> None:
     """More of them."""
     for name in names:
         days.say(BROKER, *noticed(name), at="09:00:00")
@@ -97,7 +97,7 @@ def found(folder: Path) -> set[str]:
     """The references that the index has after one look."""
     with TradeIndex(folder) as index, viewed(folder) as view:
         index.catch_up(view, LONG)
-        return {name for trade in index.every(BROKER, Search()) for name in trade.broker_references}
+        return {name for trade in index.search_all(BROKER, SearchQuery()) for name in trade.broker_references}
 
 
 def test_another_store_in_its_place_is_noticed(tmp_path: Path):
@@ -147,7 +147,7 @@ def test_a_look_of_before_changes_nothing(tmp_path: Path):
         goes_on(days, "2")
         assert found(tmp_path) == {"B-1", "B-2"}
         index.catch_up(before, LONG)
-        assert len(list(index.every(BROKER, Search()))) == 2
+        assert len(list(index.search_all(BROKER, SearchQuery()))) == 2
 
 
 def test_two_who_make_it_at_once_both_have_it(tmp_path: Path):
@@ -158,5 +158,5 @@ def test_two_who_make_it_at_once_both_have_it(tmp_path: Path):
         ending = Timer(0.1, other.execute, ["ROLLBACK"])
         ending.start()
         with TradeIndex(tmp_path) as index:
-            assert list(index.every(BROKER, Search())) == []
+            assert list(index.search_all(BROKER, SearchQuery())) == []
         ending.join()

@@ -5,13 +5,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from founding import BROKER
 from listed import LONG, contents, facts, indexed, listed, viewed
+from network_setup import BROKER
 from random_talk import Talk
 from scene import DAY
 
 from node.inspection.trade_summary import OPEN
-from node.trade_index import following, news
+from node.trade_index import index_update, pending_updates
 from node.trade_index.file import INDEX_FILE
 from node.trade_index.index import TradeIndex
 
@@ -20,7 +20,7 @@ STEPS = 25
 
 def day(index: TradeIndex) -> tuple[dict[str, int], dict[str, Any]]:
     """What a look at the day shows: how many trades there are, and those that are open."""
-    trades = index.of_day(BROKER, DAY, only_open=True)
+    trades = index.list_day(BROKER, DAY, only_open=True)
     assert len({trade.id for trade in trades}) == len(trades)
     assert index.latest_day(BROKER, DAY) == DAY
     return index.counted(BROKER, DAY), {trade.id: facts(trade) for trade in trades}
@@ -35,8 +35,8 @@ def of(expected: dict[str, Any]) -> tuple[dict[str, int], dict[str, Any]]:
 @pytest.mark.parametrize("contract", ["matching/1", "matching/3"])
 @pytest.mark.parametrize("seed", [0, 1, 10, 38, 73])
 def test_it_has_what_the_api_lists(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, contract: str, seed: int):
-    monkeypatch.setattr(following, "ROWS_AT_ONCE", 5)
-    monkeypatch.setattr(news, "UNDER_WAY", 1)
+    monkeypatch.setattr(index_update, "ROWS_AT_ONCE", 5)
+    monkeypatch.setattr(pending_updates, "UNDER_WAY", 1)
     talk = Talk(tmp_path, contract, seed)
     statuses = set()
     with TradeIndex(tmp_path) as index, TradeIndex(tmp_path, waits=True) as waiting:
@@ -45,11 +45,11 @@ def test_it_has_what_the_api_lists(tmp_path: Path, monkeypatch: pytest.MonkeyPat
             with viewed(tmp_path) as view:
                 expected = listed(view, BROKER)
                 waits = talk.chance.choice((0, LONG))  # 0: it leaves nothing to a later look
-                monkeypatch.setattr(news, "LEFT_SECONDS", waits)
-                monkeypatch.setattr(news, "LATE_SECONDS", waits)
-                with waiting.with_news(view, LONG):
+                monkeypatch.setattr(pending_updates, "LEFT_SECONDS", waits)
+                monkeypatch.setattr(pending_updates, "LATE_SECONDS", waits)
+                with waiting.with_pending(view, LONG):
                     assert waits or day(waiting) == of(expected)
-                with index.with_news(view, LONG):
+                with index.with_pending(view, LONG):
                     assert day(index) == of(expected)
                 if number < STEPS - 1 and talk.chance.random() < 0.7:
                     continue

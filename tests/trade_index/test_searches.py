@@ -8,20 +8,20 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from founding import BROKER, INVESTOR, RIVAL
 from listed import LONG, viewed
-from told_days import Days, calculated, noticed
+from network_setup import BROKER, INVESTOR, RIVAL
+from trade_days import TradeDays, calculated, noticed
 
-from adapters.mapping.short_references import alias_of
+from adapters.mapping.short_references import make_alias
 from canonical.result import TradeStatus
-from node.commands.why import unknown_name
+from node.commands.why import explain_unknown_reference
 from node.store.connections import connect
 from node.store.store import STORE_FILE
-from node.trade_index import searching
-from node.trade_index.asked import Search, SearchRefusal, SearchRefusedError, typed
+from node.trade_index import trade_search
 from node.trade_index.cash import DateRange
 from node.trade_index.file import INDEX_FILE
 from node.trade_index.index import TradeIndex
+from node.trade_index.search_query import SearchLimit, SearchLimitError, SearchQuery, typed
 
 TODAY = date(2026, 12, 1)
 SONY = {"isin": "JP3435000009"}
@@ -32,7 +32,7 @@ LONG_NAME = "a-very-long-reference-of-the-broker"
 def index(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TradeIndex]:
     """One agreed, one open of Sony, one with another investor, and one with a long reference."""
     folder = tmp_path_factory.mktemp("store")
-    days = Days(folder / STORE_FILE)
+    days = TradeDays(folder / STORE_FILE)
     days.say(BROKER, *noticed("ALPHA-014"), at="09:00:00")
     days.say(INVESTOR, *calculated("ALPHA-014"), at="09:01:00")
     days.say(BROKER, *noticed("77", funds=("F9 200",), quantity="200", **SONY), at="10:00:00")
@@ -47,7 +47,7 @@ def index(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TradeIndex]:
         yield found
 
 
-def names(index: TradeIndex, asked: Search, institution: str = BROKER) -> list[str]:
+def names(index: TradeIndex, asked: SearchQuery, institution: str = BROKER) -> list[str]:
     return [trade.broker_references[0] for trade in index.search(institution, asked).trades]
 
 
@@ -108,8 +108,8 @@ ALL = [LONG_NAME, "B-100%_7", "B-77", "B-ALPHA-014"]
         ("BーALPHAー014", ["B-ALPHA-014"]),
         ("Waits for the other side", [LONG_NAME, "B-100%_7", "B-77"]),
         ("貴社分が未送信", []),
-        (alias_of(LONG_NAME), [LONG_NAME]),
-        (alias_of(LONG_NAME, 12), [LONG_NAME]),
+        (make_alias(LONG_NAME), [LONG_NAME]),
+        (make_alias(LONG_NAME, 12), [LONG_NAME]),
         ("%", []),
         ("0%_7", ["B-100%_7"]),
         ('" OR words MATCH "', []),
@@ -139,32 +139,32 @@ def test_a_typed_line(index: TradeIndex, line: str, found: list[str]):
     ],
 )
 def test_conditions(index: TradeIndex, asked: dict[str, Any], found: list[str]):
-    assert names(index, Search(**asked)) == found
+    assert names(index, SearchQuery(**asked)) == found
 
 
 def test_pages_and_exports_have_each_trade_once(index: TradeIndex):
     found, before = [], None
     while True:
-        page = index.search(BROKER, Search(before=before, limit=1))
+        page = index.search(BROKER, SearchQuery(before=before, limit=1))
         found += [trade.broker_references[0] for trade in page.trades]
         if (before := page.next) is None:
             break
-    assert found == [trade.broker_references[0] for trade in index.every(BROKER, Search())] == ALL
+    assert found == [trade.broker_references[0] for trade in index.search_all(BROKER, SearchQuery())] == ALL
 
 
 def test_only_of_ones_own(index: TradeIndex):
-    assert names(index, Search(), RIVAL) == ["B-100%_7"]
+    assert names(index, SearchQuery(), RIVAL) == ["B-100%_7"]
     assert names(index, typed("alpha", TODAY), RIVAL) == []
-    assert names(index, Search(), "nobody") == []
+    assert names(index, SearchQuery(), "nobody") == []
 
 
 def test_an_amount_is_in_the_currency_of_the_price(tmp_path: Path):
-    days = Days(tmp_path / STORE_FILE)
+    days = TradeDays(tmp_path / STORE_FILE)
     days.say(BROKER, *noticed("1", funds=("F1 30000 currency=USD",)), at="09:00:00")
     days.write_state()
     with TradeIndex(tmp_path) as index, viewed(tmp_path) as view:
         index.catch_up(view, LONG)
-        (trade,) = index.search(BROKER, Search()).trades
+        (trade,) = index.search(BROKER, SearchQuery()).trades
         assert (trade.amount, trade.currency) == (Decimal(85_365_000), "JPY")
         paid = index.cash(BROKER, DateRange(trade.settlement_date, trade.settlement_date))
         assert {one.currency for one in paid} == {"USD"}
@@ -172,7 +172,7 @@ def test_an_amount_is_in_the_currency_of_the_price(tmp_path: Path):
 
 def test_a_price_is_not_looked_for_in_every_trade(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """With hundreds of thousands it would take seconds, and mostly be refused."""
-    days = Days(tmp_path / STORE_FILE)
+    days = TradeDays(tmp_path / STORE_FILE)
     days.say(BROKER, *noticed("1"), at="09:00:00")
     days.write_state()
     with TradeIndex(tmp_path) as index, viewed(tmp_path) as view:
@@ -187,36 +187,36 @@ def test_a_price_is_not_looked_for_in_every_trade(tmp_path: Path, monkeypatch: p
                     f" INSERT INTO {table} SELECT number + n, {columns} FROM {table} CROSS JOIN more"
                 )
                 many.execute(query)
-        monkeypatch.setattr(searching, "SECONDS_MAX", 0)  # whatever looks at all of them is refused
+        monkeypatch.setattr(trade_search, "SECONDS_MAX", 0)  # whatever looks at all of them is refused
         for line, found in (("9999.25", 0), ("2,845.5", 1), ("7203 2845.5", 1)):
             assert len(index.search(BROKER, typed(line, TODAY)).trades) == found, line
 
 
 def test_an_unknown_reference_is_told_also_without_an_index(tmp_path: Path):
-    days = Days(tmp_path / STORE_FILE)
+    days = TradeDays(tmp_path / STORE_FILE)
     days.say(BROKER, *noticed("ALPHA-014"), at="09:00:00")
     days.write_state()
     with viewed(tmp_path) as view:
-        assert unknown_name(view, [BROKER], "b-alpha-014").endswith("did you mean B-ALPHA-014?")
+        assert explain_unknown_reference(view, [BROKER], "b-alpha-014").endswith("did you mean B-ALPHA-014?")
         (tmp_path / INDEX_FILE).unlink()
         (tmp_path / INDEX_FILE).mkdir()
-        assert "`yakujo trace`" in unknown_name(view, [BROKER], "b-alpha-014")
+        assert "`yakujo trace`" in explain_unknown_reference(view, [BROKER], "b-alpha-014")
 
 
 def test_too_much_is_refused(index: TradeIndex):
     for line, reason in (
-        ("x" * 201, SearchRefusal.TOO_LONG),
-        ("a b c d e f g h i", SearchRefusal.TOO_MANY_WORDS),
+        ("x" * 201, SearchLimit.TOO_LONG),
+        ("a b c d e f g h i", SearchLimit.TOO_MANY_WORDS),
     ):
-        with pytest.raises(SearchRefusedError) as caught:
+        with pytest.raises(SearchLimitError) as caught:
             typed(line, TODAY)
         assert caught.value.reason is reason
-    with pytest.raises(SearchRefusedError):
-        index.search(BROKER, Search(reference="x" * 201))
+    with pytest.raises(SearchLimitError):
+        index.search(BROKER, SearchQuery(reference="x" * 201))
 
 
 def test_another_firms_reference_does_not_change_a_search(tmp_path: Path):
-    days = Days(tmp_path / STORE_FILE)
+    days = TradeDays(tmp_path / STORE_FILE)
     days.say(BROKER, *noticed("OWN", funds=("F9 7000",), quantity="7000"), at="09:00:00")
     days.say(BROKER, *noticed("X7000"), at="10:00:00", investor=RIVAL)
     days.write_state()
@@ -225,5 +225,5 @@ def test_another_firms_reference_does_not_change_a_search(tmp_path: Path):
         connection.execute(query)
     with TradeIndex(tmp_path) as index, viewed(tmp_path) as view:
         index.catch_up(view, LONG)
-        assert names(index, Search(words=("7000",)), INVESTOR) == ["B-OWN"]
-        assert names(index, Search(words=("7000",)), RIVAL) == ["B-X7000"]
+        assert names(index, SearchQuery(words=("7000",)), INVESTOR) == ["B-OWN"]
+        assert names(index, SearchQuery(words=("7000",)), RIVAL) == ["B-X7000"]

@@ -5,15 +5,15 @@ from decimal import Decimal
 from pathlib import Path
 
 import pytest
-from founding import BROKER, INVESTOR, RIVAL
 from listed import LONG, indexed, listed, viewed
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import BROKER, INVESTOR, RIVAL
 from scene import DAY, Scene, in_folder, running
 
 from canonical.message import Role
 from canonical.result import TradeStatus
-from node.trade_index.cash import DateRange, Sums
+from node.trade_index.cash import CashTotals, DateRange
 from node.trade_index.index import TradeIndex
 
 
@@ -38,7 +38,7 @@ async def test_it_has_what_the_api_lists(scene: Scene):
                 assert indexed(index, institution, DAY) == listed(view, institution)
             counted = index.counted(BROKER, DAY)
             assert counted == {"MAGR": 1, "MISM": 1, "NMAT": 1}
-            alone, differing = index.of_day(BROKER, DAY, only_open=True)
+            alone, differing = index.list_day(BROKER, DAY, only_open=True)
             assert (alone.broker_references, alone.spoke) == (("B3",), {Role.BROKER})
             assert (differing.status, len(differing.spoke)) == (TradeStatus.MISMATCHED, 2)
             assert index.open_before(BROKER, DAY, 10) == []
@@ -52,9 +52,9 @@ async def test_cash_by_fund(scene: Scene):
         index.catch_up(view, LONG)
         first, second = index.cash(INVESTOR, DateRange(day, day))
         assert (first.account.code, first.currency, first.settlement_date) == ("F1", "JPY", day)
-        assert first.agreed == Sums(Decimal(56_972_601), Decimal(0), 1)
-        assert first.open == Sums(Decimal(56_972_601 + 56_965_691), Decimal(0), 2)
-        assert second.open == Sums(Decimal(2 * 28_486_300), Decimal(0), 2)
+        assert first.agreed == CashTotals(Decimal(56_972_601), Decimal(0), 1)
+        assert first.open == CashTotals(Decimal(56_972_601 + 56_965_691), Decimal(0), 2)
+        assert second.open == CashTotals(Decimal(2 * 28_486_300), Decimal(0), 2)
         received = index.cash(BROKER, DateRange(day, day), {"F1"})
-        assert [line.open for line in received] == [Sums(Decimal(0), Decimal(2 * 56_972_601), 2)]
+        assert [line.open for line in received] == [CashTotals(Decimal(0), Decimal(2 * 56_972_601), 2)]
         assert index.cash(INVESTOR, DateRange(DAY, DAY)) == index.cash(RIVAL, DateRange(day, day)) == []

@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 
-from node.trials.drill.custodian_files import deviations
+from node.trials.drill.custodian_files import check_custodian_files
 
 
 def new(name: str, trade: str, net: int) -> bytes:
@@ -33,4 +33,4 @@ SOUND = [new("Y1", "T1", 100), back("Y2", "Y1"), new("Y3", "T1", 101), new("Y4",
     ],
 )
 def test_what_a_custodian_was_told_is_counted(told: list[bytes], found: list[str]):
-    assert list(deviations(told, Counter([101, 200]))) == found
+    assert list(check_custodian_files(told, Counter([101, 200]))) == found

@@ -10,13 +10,13 @@ from pathlib import Path
 import pytest
 
 from node.setup.trial import page_port
-from node.trials.ports import first_port_of_node, ports_in_a_row
+from node.trials.ports import claim_node_ports, claim_ports
 
 TRIAL = """
 import sys
-from node.trials.ports import ports_in_a_row
+from node.trials.ports import claim_ports
 try:
-    print(*ports_in_a_row(int(sys.argv[1]), range(int(sys.argv[2]), int(sys.argv[3]))), flush=True)
+    print(*claim_ports(int(sys.argv[1]), range(int(sys.argv[2]), int(sys.argv[3]))), flush=True)
 except OSError as error:
     print(error.strerror, flush=True)
 input()
@@ -39,30 +39,30 @@ def trial(count: int, among: range, temporary: Path):
 
 def test_no_outgoing_connection_takes_one():
     """Linux gives these 32768 and higher; macOS and the standard, 49152 and higher."""
-    assert all(ports_in_a_row(3)[-1] < 32_768 for _ in range(20))
+    assert all(claim_ports(3)[-1] < 32_768 for _ in range(20))
 
 
 def test_a_process_is_given_each_once():
-    mine = ports_in_a_row(3)
+    mine = claim_ports(3)
     with pytest.raises(OSError, match="no 2 ports in a row are free"):
-        ports_in_a_row(2, mine)
+        claim_ports(2, mine)
 
 
 def test_the_port_of_a_nodes_page_goes_to_nobody_else():
-    page = page_port(first_port_of_node())
+    page = page_port(claim_node_ports())
     with pytest.raises(OSError, match="are free"):
-        ports_in_a_row(1, range(page, page + 1))
+        claim_ports(1, range(page, page + 1))
 
 
 def test_one_that_is_used_is_passed_over(tmp_path: Path):
-    among = ports_in_a_row(4)
+    among = claim_ports(4)
     with socket.create_server(("127.0.0.1", among[1])), trial(2, among, tmp_path) as given:
         assert given == f"{among[2]} {among[3]}"
 
 
 def test_they_are_a_trials_own_until_it_ends(tmp_path: Path):
     """Also while nothing listens there, as when a drill has killed a node."""
-    among = ports_in_a_row(2)
+    among = claim_ports(2)
     with trial(2, among, tmp_path) as first, trial(1, among, tmp_path) as second:
         assert first == f"{among[0]} {among[1]}"
         assert second == f"no 1 ports in a row are free from {among[0]} to {among[1]}: end other trials"
@@ -71,7 +71,7 @@ def test_they_are_a_trials_own_until_it_ends(tmp_path: Path):
 
 
 def test_a_link_in_the_place_of_the_claims_is_not_followed(tmp_path: Path):
-    among, target = ports_in_a_row(1), tmp_path / "elsewhere"
+    among, target = claim_ports(1), tmp_path / "elsewhere"
     (tmp_path / f"yakujo-trial-ports-{os.getuid()}").symlink_to(target)
     with trial(1, among, tmp_path) as given:
         assert given == str(among[0])

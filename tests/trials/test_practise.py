@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from founding import network
+from network_setup import network
 from trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.answer_status import status_of
@@ -14,11 +14,11 @@ from canonical.contracts.matching.v1.records import Half
 from canonical.identifiers import AccountScheme, FundAccount
 from canonical.message import Message, Role
 from canonical.result import Rejection, Result
-from node.acts.offers import Standing, offers
+from node.acts.offers import PartyTradeState, build_actions
 from node.setup.trial import make_trial
-from node.trials.practise.allowed import NoTrialError, check_trial
-from node.trials.practise.steps import Situation, next_step
-from node.trials.practise.turns import Turn
+from node.trials.practise.outcomes import PracticeOutcome
+from node.trials.practise.steps import PracticeSituation, choose_next_step
+from node.trials.practise.trial_check import NoTrialError, check_trial
 
 LEIS = {Role.BROKER: BROKER, Role.INVESTOR: INVESTOR}
 FUNDS = ["F1 20000", "F2 10000"]
@@ -30,7 +30,7 @@ class Practice:
     """A client, and the counterparty that answers it. heard: the statuses that the client is told."""
 
     client: Role
-    turn: Turn
+    turn: PracticeOutcome
     replica: Replica = field(default_factory=lambda: Replica(contract="matching/3"))
     said: dict[Role, list[tuple[Message, ...]]] = field(default_factory=lambda: {r: [] for r in Role})
     taken: list[str] = field(default_factory=list)
@@ -57,11 +57,11 @@ class Practice:
         change = self.last.change if self.last is not None else None
         asked = change is not None and change.by is self.client and not change.refused
         asking = self.said[self.client][-1] if asked else ()
-        standing = Standing(
+        standing = PartyTradeState(
             "T", self.replica.position, self._other, (said,), heard, matched=self.matched,
             asked=asking, cancels=change is not None and change.cancels,
         )  # fmt: skip
-        now = Situation(
+        now = PracticeSituation(
             trade="T",
             role=self._other,
             heard=heard,
@@ -69,9 +69,11 @@ class Practice:
             answers_last=self.spoke is self.client,
             status=self.last.status if self.last is not None else None,
             asked=asked,
-            offers=offers(standing),
+            offers=build_actions(standing),
         )
-        return next_step(now, self.turn, self.taken, ACCOUNTS, consents=self.turn is not Turn.REFUSED)
+        return choose_next_step(
+            now, self.turn, self.taken, ACCOUNTS, consents=self.turn is not PracticeOutcome.REFUSED
+        )
 
     def _in_force(self, role: Role) -> tuple[Message, ...]:
         halves = [one for one in self.replica.state.values() if isinstance(one, Half) and one.role is role]
@@ -103,16 +105,16 @@ def said_by(client: Role, *, reference: str = "C1", **changes: Any) -> list[dict
 @pytest.mark.parametrize(
     ("turn", "heard"),
     [
-        (Turn.MATCHED, ["matched"]),
-        (Turn.ONE_YEN_OFF, ["funds_mismatched"]),
-        (Turn.CANCELLED, ["matched", "cancel_asked"]),
-        (Turn.OTHER_PRICE, ["mismatched"]),
-        (Turn.LATE, ["pending", "matched"]),
-        (Turn.WITHDRAWN, ["funds_mismatched", "unmatched"]),
-        (Turn.AMENDED, ["matched", "amend_asked"]),
+        (PracticeOutcome.MATCHED, ["matched"]),
+        (PracticeOutcome.ONE_YEN_OFF, ["funds_mismatched"]),
+        (PracticeOutcome.CANCELLED, ["matched", "cancel_asked"]),
+        (PracticeOutcome.OTHER_PRICE, ["mismatched"]),
+        (PracticeOutcome.LATE, ["pending", "matched"]),
+        (PracticeOutcome.WITHDRAWN, ["funds_mismatched", "unmatched"]),
+        (PracticeOutcome.AMENDED, ["matched", "amend_asked"]),
     ],
 )
-def test_each_turn_lets_the_client_hear_its_statuses(client: Role, turn: Turn, heard: list[str]):
+def test_each_turn_lets_the_client_hear_its_statuses(client: Role, turn: PracticeOutcome, heard: list[str]):
     practice = Practice(client, turn)
     practice.say(*said_by(client))
     assert practice.heard == heard
@@ -120,15 +122,15 @@ def test_each_turn_lets_the_client_hear_its_statuses(client: Role, turn: Turn, h
 
 @pytest.mark.parametrize("client", Role)
 def test_what_is_refused_is_no_match(client: Role):
-    practice = Practice(client, Turn.REFUSED)
+    practice = Practice(client, PracticeOutcome.REFUSED)
     practice.say(*said_by(client))
     assert practice.heard[-1] in ("mismatched", "funds_mismatched")
     assert len(practice.taken) == 1  # it says no more until the client does
 
 
 @pytest.mark.parametrize("client", Role)
-@pytest.mark.parametrize("turn", [Turn.ONE_YEN_OFF, Turn.REFUSED])
-def test_a_client_that_corrects_its_figures_ends_with_a_match(client: Role, turn: Turn):
+@pytest.mark.parametrize("turn", [PracticeOutcome.ONE_YEN_OFF, PracticeOutcome.REFUSED])
+def test_a_client_that_corrects_its_figures_ends_with_a_match(client: Role, turn: PracticeOutcome):
     practice = Practice(client, turn)
     practice.say(*said_by(client))
     funds = ["F1 20000 commission=50000", "F2 10000"]
@@ -138,9 +140,11 @@ def test_a_client_that_corrects_its_figures_ends_with_a_match(client: Role, turn
 
 
 @pytest.mark.parametrize("client", Role)
-@pytest.mark.parametrize(("turn", "heard"), [(Turn.MATCHED, "cancelled"), (Turn.REFUSED, "cancel_refused")])
-def test_a_client_that_asks_to_cancel_hears_yes_or_no(client: Role, turn: Turn, heard: str):
-    practice = Practice(client, Turn.MATCHED)
+@pytest.mark.parametrize(
+    ("turn", "heard"), [(PracticeOutcome.MATCHED, "cancelled"), (PracticeOutcome.REFUSED, "cancel_refused")]
+)
+def test_a_client_that_asks_to_cancel_hears_yes_or_no(client: Role, turn: PracticeOutcome, heard: str):
+    practice = Practice(client, PracticeOutcome.MATCHED)
     practice.say(*said_by(client))
     practice.turn = turn
     practice.say({"cancellation": "X1", "cancels": "C1"})
@@ -149,26 +153,26 @@ def test_a_client_that_asks_to_cancel_hears_yes_or_no(client: Role, turn: Turn, 
 
 @pytest.mark.parametrize("client", Role)
 def test_what_a_client_takes_back_before_the_match_is_gone_on_both_sides(client: Role):
-    practice = Practice(client, Turn.ONE_YEN_OFF)
+    practice = Practice(client, PracticeOutcome.ONE_YEN_OFF)
     practice.say(*said_by(client))
     practice.say({"cancellation": "X1", "cancels": "C1"})
     assert practice.heard[1] == "cancelled"
     assert practice.taken[-1].startswith("back")
 
 
-@pytest.mark.parametrize("turn", [Turn.MATCHED, Turn.LATE, Turn.ONE_YEN_OFF])
-def test_a_broker_that_waits_for_the_split_gets_one(turn: Turn):
+@pytest.mark.parametrize("turn", [PracticeOutcome.MATCHED, PracticeOutcome.LATE, PracticeOutcome.ONE_YEN_OFF])
+def test_a_broker_that_waits_for_the_split_gets_one(turn: PracticeOutcome):
     practice = Practice(Role.BROKER, turn)
     practice.say({"notice": "N1"})
     split = practice.said[Role.INVESTOR][0][0].allocations
     assert [(one.account.code, int(one.quantity)) for one in split] == [("F1", 15000), ("F2", 15000)]
     own = [f"{one.account.code} {one.quantity}" for one in split]
     practice.say({"confirmation": "K1", "funds": own, "links": {"broker_block": "N1"}})
-    assert practice.heard[-1] == ("funds_mismatched" if turn is Turn.ONE_YEN_OFF else "matched")
+    assert practice.heard[-1] == ("funds_mismatched" if turn is PracticeOutcome.ONE_YEN_OFF else "matched")
 
 
 def test_an_asset_manager_that_affirms_gets_figures_to_affirm():
-    practice = Practice(Role.INVESTOR, Turn.MATCHED)
+    practice = Practice(Role.INVESTOR, PracticeOutcome.MATCHED)
     practice.say({"instruction": "J1", "funds": FUNDS})
     assert practice.heard == ["pending"]
     confirmed = practice.said[Role.BROKER][0][1].reference

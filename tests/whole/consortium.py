@@ -17,7 +17,7 @@ from running_node import Daemon, as_data, free_ports, until, yakujo
 from node.keys.files import load_keys
 from node.keys.identity import create_identity
 from node.setup.cards import make_member
-from node.setup.founding import found_alone
+from node.setup.genesis import create_signed_network
 from node.setup.node_folder import write_node
 from node.setup.settings import EmbeddedLedger, NodeSettings
 
@@ -49,7 +49,7 @@ class Consortium:
         cards = [make_member(self.folder(sp), sp, served, None) for sp, served in SERVED.items()]
         identities = [create_identity(self.identity(lei), lei, None) for lei in (BROKER, MANAGER)]
         founders = {sp: load_keys(self.folder(sp) / "keys", None).signing for sp in SERVED}
-        network, secret = found_alone(plan, cards, identities, founders), secrets.token_hex(32)
+        network, secret = create_signed_network(plan, cards, identities, founders), secrets.token_hex(32)
         for sp in SERVED:
             write_node(self.folder(sp), network, self.settings(sp), secret)
         for sp, client in CLIENTS.items():

@@ -17,33 +17,33 @@ from ledger_scene import (
     ledger_on,
 )
 
-from node.guard.disk import DiskMarks
-from node.guard.own_server import GuardSettings, ServerGuard
-from node.guard.state import Condition
-from node.nats.config import ServerSettings
+from node.guard.disk import DiskThresholds
+from node.guard.own_server import EmbeddedWatchdog, WatchdogSettings
+from node.guard.state import ServerCondition
+from node.nats.config import NatsServerSettings
 from node.nats.jetstream import JetStreamLedger
 from node.nats.server import EmbeddedServer
 
 BLOCK_BYTES = 64 * 1024
 BLOCKS = 300  # more than two block files of 8 MiB hold
 MEMBERS = ("sp1", "sp2", "sp3")
-NEVER_LOW = DiskMarks(full_percent=101, low_bytes=0, resume_percent=0, resume_bytes=0)
+NEVER_LOW = DiskThresholds(full_percent=101, low_bytes=0, resume_percent=0, resume_bytes=0)
 
 
 @dataclass
 class Network:
     """Three servers on this host. head: what the first node's archive has."""
 
-    settings: list[ServerSettings]
+    settings: list[NatsServerSettings]
     head: int = 0
     accepting: list[bool] = field(default_factory=list)
 
-    def guard(self, number: int = 1, disk: DiskMarks = NEVER_LOW) -> ServerGuard:
+    def guard(self, number: int = 1, disk: DiskThresholds = NEVER_LOW) -> EmbeddedWatchdog:
         """A guard of member `number`, not yet entered."""
         server = self.settings[number - 1]
-        return ServerGuard(
+        return EmbeddedWatchdog(
             server,
-            GuardSettings(STREAM, 3, lambda: MEMBERS, server.directory.parent, disk),
+            WatchdogSettings(STREAM, 3, lambda: MEMBERS, server.directory.parent, disk),
             archived=lambda: self.head,
             accepting=self.accepting.append,
         )
@@ -113,7 +113,7 @@ def _size(blocks: Path) -> int:
     return sum(path.stat().st_size for path in blocks.glob("*.blk"))
 
 
-async def all_blocks(guard: ServerGuard, count: int) -> None:
+async def all_blocks(guard: EmbeddedWatchdog, count: int) -> None:
     """The guarded node can read all of the ledger, in order."""
     async with ledger_on(guard.server, "sp1", 3, create=False) as ledger:
         seen = await first(ledger, count)
@@ -121,7 +121,7 @@ async def all_blocks(guard: ServerGuard, count: int) -> None:
 
 
 @contextlib.asynccontextmanager
-async def watching(guard: ServerGuard) -> AsyncIterator[ServerGuard]:
+async def watching(guard: EmbeddedWatchdog) -> AsyncIterator[EmbeddedWatchdog]:
     """The guard at work, on its server."""
     async with guard.server:
         work = asyncio.create_task(guard.run())
@@ -139,7 +139,7 @@ async def until(holds: Callable[[], bool]) -> None:
             await asyncio.sleep(0.05)
 
 
-async def until_word(guard: ServerGuard, word: Condition) -> None:
+async def until_word(guard: EmbeddedWatchdog, word: ServerCondition) -> None:
     """Wait until the guard says `word`."""
     try:
         await until(lambda: guard.state.word is word)

@@ -12,28 +12,28 @@ import nats
 from nats.aio.client import Client
 
 from node.ledger.ledger import LedgerUnavailableError
-from node.nats.config import ServerSettings
+from node.nats.config import NatsServerSettings
 from node.nats.jetstream import JetStreamLedger, LedgerSettings
 from node.nats.server import EmbeddedServer
-from node.trials.ports import ports_in_a_row
+from node.trials.ports import claim_ports
 
 STREAM = "LEDGER"
 CLUSTER_SECRET = "0123456789abcdef"
 PATIENCE_SECONDS = 50  # a test that takes longer hangs
 
 
-def single_settings(directory: Path) -> ServerSettings:
+def single_settings(directory: Path) -> NatsServerSettings:
     """A network of one member."""
-    client, cluster, monitor = ports_in_a_row(3)
-    return ServerSettings("sp1", directory / "sp1", client, cluster, monitor, "test", CLUSTER_SECRET)
+    client, cluster, monitor = claim_ports(3)
+    return NatsServerSettings("sp1", directory / "sp1", client, cluster, monitor, "test", CLUSTER_SECRET)
 
 
-def cluster_settings(directory: Path) -> list[ServerSettings]:
+def cluster_settings(directory: Path) -> list[NatsServerSettings]:
     """A network of three members on this host."""
-    ports = ports_in_a_row(9)
+    ports = claim_ports(9)
     routes = tuple(f"127.0.0.1:{port}" for port in ports[3:6])
     return [
-        ServerSettings(
+        NatsServerSettings(
             f"sp{number + 1}",
             directory / f"sp{number + 1}",
             ports[number],

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from running_node import YAKUJO, Daemon, as_data, free_ports, until, yakujo
 
-from adapters.orphaned_process import end_orphan
+from adapters.orphaned_process import stop_orphan
 
 BROKER, TRADE = "YAKUJOTRIALBROKER023", "A20261120-1"
 SHARED_LOCK = (1_073_741_826, 510)  # first byte and length: SQLite's lock of who has a database open
@@ -29,7 +29,7 @@ def folder(tmp_path: Path) -> Iterator[Path]:
         until(lambda: as_data("trades", folder))
     yield folder
     server = folder / "data" / "nats"
-    asyncio.run(end_orphan(server / "nats.pid", str(server / "nats.conf"), seconds=10))
+    asyncio.run(stop_orphan(server / "nats.pid", str(server / "nats.conf"), seconds=10))
 
 
 @contextmanager

@@ -8,7 +8,7 @@ import pytest
 from api_page import PAGE, REFERENCE, typed
 from api_scene import BROKER, MANAGER
 
-from adapters.formats.canonical_json.format import CanonicalJson, submitted
+from adapters.formats.canonical_json.format import CanonicalJson, parse_submission
 from canonical.identifiers import Party
 from canonical.message import CLASSES, NODE_KINDS, Kind
 
@@ -36,7 +36,7 @@ def test_every_kind_of_message_has_an_example():
     for text in texts:
         role, lei = ("investor", MANAGER) if '"broker":' in text else ("broker", BROKER)
         [decoded] = CanonicalJson().decode(text.encode())
-        messages, problems, _ = submitted(str(decoded.fields["json"]), role, Party(lei=lei))
+        messages, problems, _ = parse_submission(str(decoded.fields["json"]), role, Party(lei=lei))
         assert problems == ()
         kinds |= {message.kind for message in messages}
         assert all(CLASSES[message.kind].author in (None, role) for message in messages)

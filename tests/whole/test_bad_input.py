@@ -12,14 +12,14 @@ import pytest
 
 from node.store.store import read_store
 from node.trials.demo import Demo, csv_messages
-from node.trials.demo.answers import REFUSED, HeardAnswer, heard_in
+from node.trials.demo.answers import REFUSED, ParsedAnswer, parse_answer
 from node.trials.demo.clients import DemoClient, DemoFixClient
 from node.trials.demo.market import BROKER, MANAGER_A, MANAGER_B, MANAGER_C
-from node.trials.demo.programme import programme
-from node.trials.demo.scenario import UNKNOWN, Scenario, Sending
+from node.trials.demo.scenario import UNKNOWN, DemoPayload, Scenario
+from node.trials.demo.scenario_builder import build_scenario
 
 SECONDS_MAX = 30
-HEADER = csv_messages.written([])
+HEADER = csv_messages.encode_rows([])
 XML = b'<?xml version="1.0" encoding="UTF-8"?>\n'
 
 # What is dropped into a folder, by whom, and what the refusal must say.
@@ -55,11 +55,11 @@ pytestmark = [pytest.mark.xdist_group("demo"), pytest.mark.timeout(300)]
 
 async def test_everybody_is_told_and_no_node_stops(tmp_path: Path):
     """Whatever one client sends, it hears of it in its own format, and the others' trades go on."""
-    async with Demo(programme(6, seed=5), tmp_path) as demo:
+    async with Demo(build_scenario(6, seed=5), tmp_path) as demo:
         await send_files(demo)
         await send_fix(demo)
         await demo.play()
-        await demo.settle()
+        await demo.wait_until_idle()
         told = await refusals(demo)
         assert missing(told) == []
         trades = {key for key in demo.verdict.deviations() if "UNKNOWN" not in key and key[1]}
@@ -88,7 +88,7 @@ async def test_a_stranger_is_not_let_in(tmp_path: Path):
 async def send_files(demo: Demo) -> None:
     for name, (client, make, _) in FILES.items():
         suffix = "csv" if client == MANAGER_A.client else "xml"
-        await demo.clients[client].send(Sending(client, f"{name}.{suffix}", make()))
+        await demo.clients[client].send(DemoPayload(client, f"{name}.{suffix}", make()))
 
 
 async def send_fix(demo: Demo) -> None:
@@ -96,10 +96,10 @@ async def send_fix(demo: Demo) -> None:
     bodies = {name: body for name, (body, _) in FIX.items()} | {"own-type": OWN_TYPE}
     for name, body in bodies.items():
         framed = b"8=FIX.4.4\x019=%d\x01%s10=000\x01" % (len(body), body)
-        await demo.clients[client].send(Sending(client, name, framed))
+        await demo.clients[client].send(DemoPayload(client, name, framed))
 
 
-async def refusals(demo: Demo) -> dict[str, list[HeardAnswer]]:
+async def refusals(demo: Demo) -> dict[str, list[ParsedAnswer]]:
     """What each client was told to be refused without a reference, once there is enough of it."""
     due = {client: sum(owner == client for owner, _, _ in FILES.values()) for client in demo.clients}
     due[BROKER.client] = len(FIX)
@@ -112,12 +112,12 @@ async def refusals(demo: Demo) -> dict[str, list[HeardAnswer]]:
         await asyncio.sleep(0.2)
 
 
-def unread_refusals(client: DemoClient) -> list[HeardAnswer]:
-    answers = [heard_in(client.firm.client, native) for native in client.heard()]
+def unread_refusals(client: DemoClient) -> list[ParsedAnswer]:
+    answers = [parse_answer(client.firm.client, native) for native in client.heard()]
     return [a for a in answers if a.status == REFUSED and a.reference in ("", UNKNOWN)]
 
 
-def missing(told: dict[str, list[HeardAnswer]]) -> list[str]:
+def missing(told: dict[str, list[ParsedAnswer]]) -> list[str]:
     """What no refusal says."""
     wanted = {name: (client, words) for name, (client, _, words) in FILES.items()}
     wanted |= {name: (BROKER.client, words) for name, (_, words) in FIX.items()}

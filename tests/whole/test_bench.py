@@ -18,35 +18,35 @@ from canonical.contracts.matching.v1.records import Half
 from canonical.contracts.state import Record
 from node.ledger.block import BLOCK_BYTES_MAX
 from node.publishing.publisher import Publisher
-from node.store.store import Store, each, read_store
+from node.store.store import Store, fetch_all, read_store
 from node.trials.bench import (
-    ApiReport,
+    ApiBenchReport,
     BenchOptions,
     BenchReport,
     BesideReport,
     DiagnosisReport,
     FilesReport,
-    FixReport,
+    FixBenchReport,
     LedgerReport,
     MatchingReport,
-    PageReport,
+    PageBenchReport,
     ProcessesReport,
     SoakReport,
     SwiftReport,
-    print_found,
+    print_any_report,
     run_bench,
 )
 from node.trials.bench.diagnosis_report import FUNDS_TIMED
 from node.trials.bench.files import MEMORY_MEGABYTES_MAX
 from node.trials.bench.market import TradeGenerator
 from node.trials.bench.matching_report import PARTS as MATCHING_PARTS
-from node.trials.bench.open_state import open_state
+from node.trials.bench.open_state import create_open_state
 from node.trials.bench.pure import PARTS, SUMS
 from node.trials.bench.report import ALL, STEPS
 from node.trials.bench.scene import ANSWERS_PER_MESSAGE, Messages
-from node.trials.bench.soak_report import compared
-from node.trials.bench.soak_samples import Latency, ProcessSample, Sample
-from node.trials.bench.steps import TIMED, Steps, timed
+from node.trials.bench.soak_report import compare_windows
+from node.trials.bench.soak_samples import LatencySummary, ProcessSample, SoakSample
+from node.trials.bench.steps import TIMED, StepProfiler, profile_steps
 
 UNITS = ("_per_second", "_percent", "_microseconds", "_milliseconds", "_ratio", "_per_block", "seconds")
 
@@ -68,14 +68,14 @@ def matching_report() -> MatchingReport:
 
 def shown(report: BaseModel) -> str:
     out = io.StringIO()
-    print_found(report, Console(file=out, width=200))
+    print_any_report(report, Console(file=out, width=200))
     return out.getvalue()
 
 
 def rows(path: Path, record: type[Record]) -> list[Record]:
     """The records of one class in a store's state."""
     with closing(read_store(path)) as connection:
-        found = each(connection, "SELECT value FROM state WHERE class = ?", record.__name__)
+        found = fetch_all(connection, "SELECT value FROM state WHERE class = ?", record.__name__)
     return [record.model_validate_json(row[0]) for row in found]
 
 
@@ -129,9 +129,9 @@ def test_pairs_differ_in_their_references_alone_where_they_should():
 
 
 def test_time_within_a_step_counts_once():
-    steps = Steps()
-    inner = steps.around("inner", lambda: sum(range(200_000)))
-    steps.around("outer", lambda: [inner() for _ in range(20)])()
+    steps = StepProfiler()
+    inner = steps.wrap("inner", lambda: sum(range(200_000)))
+    steps.wrap("outer", lambda: [inner() for _ in range(20)])()
     totals = steps.totals()
     assert 0 <= totals["outer"] < totals["inner"]
 
@@ -141,7 +141,7 @@ def test_the_node_is_as_before_when_its_steps_have_been_timed():
     owned = [(Publisher, "_publish"), (Store, "write")]
     owned += [(owner, name) for owner, names in TIMED for name in names]
     before = [getattr(owner, name) for owner, name in owned]
-    with timed(Steps()):
+    with profile_steps(StepProfiler()):
         assert [
             name for (owner, name), was in zip(owned, before, strict=True) if getattr(owner, name) is was
         ] == []
@@ -191,7 +191,7 @@ def test_the_report_on_the_ledger_as_tables(ledger_report: LedgerReport):
 
 def test_the_report_on_reading_fix():
     """Who measures the reading of FIX sees each kind of message beside quickfix, also as data."""
-    report = FixReport.model_validate(as_data("bench", "fix", "--quick"))
+    report = FixBenchReport.model_validate(as_data("bench", "fix", "--quick"))
     assert [row.message for row in report.messages] == ["AK", "J", "AS", "all three"]
     assert all(
         row.lowest_ratio <= row.to_plain_quickfix_ratio <= row.highest_ratio for row in report.messages
@@ -217,7 +217,7 @@ def test_the_report_on_large_files():
 
 def test_the_report_on_clients_of_the_api():
     """Who measures the API sees how long a client's answers take beside another one, also as data."""
-    report = ApiReport.model_validate(as_data("bench", "api", "--quick"))
+    report = ApiBenchReport.model_validate(as_data("bench", "api", "--quick"))
     assert without_unit(report) == set()
     assert [row.path for row in report.paths] == ["/v1/answers", "/v1/trades/{name}"]
     assert all(row.lowest_ratio <= row.beside_to_alone_ratio <= row.highest_ratio for row in report.paths)
@@ -239,12 +239,12 @@ def test_a_soak_has_every_kind_of_client_and_keeps_what_it_has_found(tmp_path: P
 def test_a_soak_tells_growth_from_a_busy_machine():
     """Latency may rise as much as the time of the work that is always the same; memory may not rise."""
 
-    def sample(memory: float, milliseconds: float, work: float) -> Sample:
-        latency = Latency(count=9, median_milliseconds=milliseconds, p99_milliseconds=2 * milliseconds)
+    def sample(memory: float, milliseconds: float, work: float) -> SoakSample:
+        latency = LatencySummary(count=9, median_milliseconds=milliseconds, p99_milliseconds=2 * milliseconds)
         process = ProcessSample(
             name="sp1 daemon", memory_megabytes=memory, descriptors=50, processor_seconds=1
         )
-        return Sample(
+        return SoakSample(
             minutes=1,
             trades=30,
             first_answer=latency,
@@ -259,7 +259,7 @@ def test_a_soak_tells_growth_from_a_busy_machine():
 
     def grown(*last: float) -> set[str]:
         samples = [sample(100, 200, 10)] * 10 + [sample(*last)] * 2
-        return {one.name.partition(",")[0] for one in compared(samples) if not one.is_alike}
+        return {one.name.partition(",")[0] for one in compare_windows(samples) if not one.is_alike}
 
     assert grown(100, 200, 10) == set()
     assert grown(105, 600, 30) == set()
@@ -329,7 +329,7 @@ def test_the_report_on_the_matching_as_tables(matching_report: MatchingReport):
 def test_the_state_is_what_it_is_called(tmp_path: Path):
     """All funds are open, some relationships have most blocks, and many blocks are alike."""
     path = tmp_path / "state.db"
-    with open_state(path, 20_000) as (_, described):
+    with create_open_state(path, 20_000) as (_, described):
         halves = rows(path, Half)
     assert sum(half.statements[-1].funds for half in halves) == described.open_funds == 20_000
     assert [half for half in halves if half.other is not None] == []
@@ -399,12 +399,12 @@ def test_nodes_with_several_processes(tmp_path: Path):
 def test_the_page_beside_a_node(tmp_path: Path, processes: int):
     """Who measures the page learns what it costs the node, and how soon it shows what is new."""
     asked = ("--directory", str(tmp_path), "--processes", str(processes))
-    report = PageReport.model_validate(as_data("bench", "page", "--quick", *asked))
+    report = PageBenchReport.model_validate(as_data("bench", "page", "--quick", *asked))
     assert (report.trades_of_today, report.open_trades, report.older_trades) == (100, 4, 200)
     assert report.processes == processes
     assert report.processor_ratio > 0
     assert report.page_share_percent > 0
     assert 0 < report.change_seen_milliseconds <= report.slowest_change_seen_milliseconds
     text = io.StringIO()
-    print_found(report, Console(file=text, width=200))
+    print_any_report(report, Console(file=text, width=200))
     assert "processor time for a message" in text.getvalue()

@@ -10,16 +10,16 @@ import pytest
 import test_pkcs11
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
-from node.inspection.view import reading
+from node.inspection.store_reader import open_reader
 from node.keys import wrapping as key_wrapping
 from node.keys.grantee import load_grantee
-from node.keys.pkcs11 import TokenPlace
-from node.ledger.block import archived_block
+from node.keys.pkcs11 import TokenLocation
+from node.ledger.block import parse_archived_block
 from node.ledger.entry import GrantEntry, KeyEntry, decode_entry
-from node.network.loading import load_network
-from node.sealing.sealing import DaySecret, open_grant
+from node.network.loader import load_network
+from node.sealing.cipher import DaySecret, decrypt_grant
 from node.setup.settings import load_settings
-from node.store.store import each
+from node.store.store import fetch_all
 
 token = test_pkcs11.place  # a token of its own, with a key that this test does not use
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
@@ -165,7 +165,7 @@ def granted(node: Daemon, reader: Path) -> list[DaySecret]:
     """What a reader can open of the ledger."""
     key = load_grantee(reader, None).encryption.private
     found = (
-        open_grant(entry, load_network(node.folder / "network.toml").id, {"Audit-1": [key]})
+        decrypt_grant(entry, load_network(node.folder / "network.toml").id, {"Audit-1": [key]})
         for entry in entries(node)
         if isinstance(entry, GrantEntry)
     )
@@ -173,13 +173,15 @@ def granted(node: Daemon, reader: Path) -> list[DaySecret]:
 
 
 def entries(node: Daemon) -> list[object]:
-    return [decode_entry(raw) for raw_block in blocks(node) for raw in archived_block(raw_block).entries]
+    return [
+        decode_entry(raw) for raw_block in blocks(node) for raw in parse_archived_block(raw_block).entries
+    ]
 
 
 def blocks(node: Daemon) -> list[bytes]:
     """All blocks that count, in order."""
-    with reading(load_settings(node.folder / "node.toml")) as view:
-        rows = each(view.connection, "SELECT block FROM archive WHERE fault IS NULL ORDER BY sequence")
+    with open_reader(load_settings(node.folder / "node.toml")) as view:
+        rows = fetch_all(view.connection, "SELECT block FROM archive WHERE fault IS NULL ORDER BY sequence")
     return [row[0] for row in rows]
 
 
@@ -287,7 +289,7 @@ def test_keys_are_protected_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     assert "name a copy of the old node.toml" in nowhere
 
 
-def test_keys_are_brought_under_a_token(tmp_path: Path, token: TokenPlace):
+def test_keys_are_brought_under_a_token(tmp_path: Path, token: TokenLocation):
     folder = trial(tmp_path / "node").folder
     pin = tmp_path / "pin"
     pin.touch(mode=0o600)

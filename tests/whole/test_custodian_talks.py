@@ -4,7 +4,7 @@ import asyncio
 from pathlib import Path
 
 import pytest
-from custodian_talks import FOLDER, played
+from custodian_conversations import FOLDER, played
 from swift_mt_checker import faults
 
 pytestmark = pytest.mark.xdist_group("running node")

@@ -9,44 +9,44 @@ import pytest
 from node.setup.node_folder import NETWORK_FILE
 from node.trade_index.file import INDEX_FILE
 from node.trials.demo import iso_messages
+from node.trials.demo.answer_checker import AnswerChecker
 from node.trials.demo.answers import (
     MATCHED,
     MISMATCHED,
     PENDING,
     RECEIVED,
     REFUSED,
-    HeardAnswer,
-    differences_in,
+    ParsedAnswer,
+    parse_differences,
 )
-from node.trials.demo.book import Book
-from node.trials.demo.clients import Native
-from node.trials.demo.figures import differences, with_price, with_share
-from node.trials.demo.listening import copy_deviations, overheard
+from node.trials.demo.clients import RawAnswer
+from node.trials.demo.drop_copies import check_drop_copies, list_expected_copies
+from node.trials.demo.figures import compare_figures, with_extra_charges, with_price
 from node.trials.demo.market import MANAGER_A, MANAGER_B, TRUST_BANK
-from node.trials.demo.programme import programme
-from node.trials.demo.scenario import Expected
-from node.trials.demo.secrecy import found_in
-from node.trials.demo.verdict import Verdict
+from node.trials.demo.random_trades import DemoTradeGenerator
+from node.trials.demo.scenario import ExpectedAnswers
+from node.trials.demo.scenario_builder import build_scenario
+from node.trials.demo.secrecy import search_files
 
 KEY = ("broker", "R1")
 DIFFERENCE = {("F1", "net"): ("100", "101")}
 NAMED = ("48", "check digit")
 
 
-def deviations(expected: Expected, *answers: HeardAnswer) -> list[str]:
-    verdict = Verdict({(expected.client, expected.reference): expected})
+def deviations(expected: ExpectedAnswers, *answers: ParsedAnswer) -> list[str]:
+    verdict = AnswerChecker({(expected.client, expected.reference): expected})
     for answer in answers:
         verdict.heard.setdefault((expected.client, answer.reference), []).append(answer)
     return [text for texts in verdict.deviations().values() for text in texts]
 
 
-def heard(status: str, **more: object) -> HeardAnswer:
-    return replace(HeardAnswer("d1", "R1", status), **more)
+def heard(status: str, **more: object) -> ParsedAnswer:
+    return replace(ParsedAnswer("d1", "R1", status), **more)
 
 
-MATCH = Expected(*KEY, final=MATCHED)
-MISMATCH = Expected(*KEY, final=MISMATCHED, differences=DIFFERENCE)
-REFUSAL = Expected(*KEY, received=0, refusals=(NAMED,))
+MATCH = ExpectedAnswers(*KEY, final=MATCHED)
+MISMATCH = ExpectedAnswers(*KEY, final=MISMATCHED, differences=DIFFERENCE)
+REFUSAL = ExpectedAnswers(*KEY, received=0, refusals=(NAMED,))
 TOLD = heard(MISMATCHED, differences=DIFFERENCE)
 REFUSED_SO = heard(REFUSED, problems=("48: ISIN has a wrong check digit",))
 
@@ -61,7 +61,7 @@ REFUSED_SO = heard(REFUSED, problems=("48: ISIN has a wrong check digit",))
         (replace(MATCH, refusals=(NAMED,)), [REFUSED_SO, heard(RECEIVED), heard(MATCHED)]),
     ],
 )
-def test_what_is_due_is_no_deviation(expected: Expected, answers: list[HeardAnswer]):
+def test_what_is_due_is_no_deviation(expected: ExpectedAnswers, answers: list[ParsedAnswer]):
     assert deviations(expected, *answers) == []
 
 
@@ -87,47 +87,52 @@ def test_what_is_due_is_no_deviation(expected: Expected, answers: list[HeardAnsw
         (MATCH, [heard(RECEIVED), heard(MATCHED), replace(heard(RECEIVED), reference="R2")]),
     ],
 )
-def test_what_is_not_due_is_found(expected: Expected, answers: list[HeardAnswer]):
+def test_what_is_not_due_is_found(expected: ExpectedAnswers, answers: list[ParsedAnswer]):
     assert deviations(expected, *answers)
 
 
 def test_a_listener_must_hear_the_figures_that_were_agreed_on():
     """No less than of each agreed trade, and nothing else."""
-    scenario = programme(30, 3)
-    due = overheard(scenario, (TRUST_BANK,))
+    scenario = build_scenario(30, 3)
+    due = list_expected_copies(scenario, (TRUST_BANK,))
     assert due
-    missing = list(copy_deviations(scenario, TRUST_BANK, []))
+    missing = list(check_drop_copies(scenario, TRUST_BANK, []))
     assert len(missing) >= len(due)
     [block] = [b for b in scenario.blocks if b.client == MANAGER_B.client and b.agreed is not None][:1]
     assert block.agreed is not None
-    told = Native("copy", iso_messages.written(iso_messages.messages("X1", block.agreed)))
-    assert len(list(copy_deviations(scenario, TRUST_BANK, [told]))) == len(missing) - len(block.agreed.shares)
-    other = Native("copy", iso_messages.written(iso_messages.messages("X1", with_share(block.agreed, tax=1))))
-    assert "is not agreed" in " ".join(copy_deviations(scenario, TRUST_BANK, [other]))
+    told = RawAnswer("copy", iso_messages.encode_file(iso_messages.build_messages("X1", block.agreed)))
+    assert len(list(check_drop_copies(scenario, TRUST_BANK, [told]))) == len(missing) - len(
+        block.agreed.shares
+    )
+    other = RawAnswer(
+        "copy",
+        iso_messages.encode_file(iso_messages.build_messages("X1", with_extra_charges(block.agreed, tax=1))),
+    )
+    assert "is not agreed" in " ".join(check_drop_copies(scenario, TRUST_BANK, [other]))
 
 
 def test_a_seed_gives_the_same_day():
     """What one reports about a seed, another can look at."""
-    first, second = programme(30, 3), programme(30, 3)
+    first, second = build_scenario(30, 3), build_scenario(30, 3)
     assert first == second
-    assert first != programme(30, 4)
+    assert first != build_scenario(30, 4)
 
 
 def test_figures_are_compared_in_every_field():
-    figures = Book(Random(1)).figures(MANAGER_A)
+    figures = DemoTradeGenerator(Random(1)).figures(MANAGER_A)
     last = figures.shares[-1].fund.code
-    fee = differences(figures, with_share(figures, fee=500), block_gross=True, fund_gross=True)
+    fee = compare_figures(figures, with_extra_charges(figures, fee=500), block_gross=True, fund_gross=True)
     assert {name for scope, name in fee if scope == last} == {"fees", "net"}
-    price = differences(figures, with_price(figures, figures.price), block_gross=True, fund_gross=True)
+    price = compare_figures(figures, with_price(figures, figures.price), block_gross=True, fund_gross=True)
     assert {name for scope, name in price if not scope} == {"price", "gross"}
-    assert differences(figures, figures, block_gross=True, fund_gross=True) == {}
+    assert compare_figures(figures, figures, block_gross=True, fund_gross=True) == {}
 
 
 def test_differences_are_read_from_words():
     text = (
         "trade a1 MISM; 0 of 2 funds matched; block: price: broker 1, investor 2; gross: broker 3, investor 4"
     )
-    found = differences_in(
+    found = parse_differences(
         f"{text}; fund F1: fees: broker none, investor exchange 500; net: broker 7, investor 8…"
     )
     assert found == {
@@ -145,16 +150,16 @@ def test_plaintext_is_found_wherever_it_lies(encoding: str, tmp_path: Path):
     (tmp_path / "below" / "data").write_bytes(
         b"\0\0" + "net=56910000;日本株式A01号;XA-B00001".encode(encoding)
     )
-    assert found_in(tmp_path, words | {"99999999"}) == words
-    assert found_in(tmp_path, {"5691000", "XA-B00002"}) == set()
+    assert search_files(tmp_path, words | {"99999999"}) == words
+    assert search_files(tmp_path, {"5691000", "XA-B00002"}) == set()
     (tmp_path / "arrivals").write_bytes(b'XD-I00001.fin:2561006.1734 {"amount":2561007.5}')
-    assert found_in(tmp_path, {"2561006", "2561007"}) == {"2561007"}
+    assert search_files(tmp_path, {"2561006", "2561007"}) == {"2561007"}
 
 
 def test_master_data_are_no_secret_where_a_node_keeps_them(tmp_path: Path):
     """All members have the names of funds, and the index of trades finds by them."""
     (tmp_path / NETWORK_FILE).write_text("code = 'AJP001'")
     (tmp_path / INDEX_FILE).write_text("fund AJP001, XA-I00001")
-    assert found_in(tmp_path, {"AJP001", "XA-I00001"}) == {"XA-I00001"}
+    assert search_files(tmp_path, {"AJP001", "XA-I00001"}) == {"XA-I00001"}
     (tmp_path / "yakujo.db").write_text("AJP001")
-    assert found_in(tmp_path, {"AJP001"}) == {"AJP001"}
+    assert search_files(tmp_path, {"AJP001"}) == {"AJP001"}

@@ -16,12 +16,12 @@ from running_node import YAKUJO, Daemon, as_data, free_ports, yakujo
 from typer.main import get_command
 
 from node.base.exit_codes import NOT_DONE, STOPPED
-from node.clients.canonical_client import client_of
+from node.clients.canonical_client import build_client
 from node.commands import put_together
-from node.commands.first_screen import COMMANDS
-from node.network.loading import load_network
+from node.commands.command_list import COMMANDS
+from node.network.loader import load_network
+from node.setup.package_data import shared_folder
 from node.setup.settings import load_settings
-from node.setup.shipped import shared_folder
 
 ROOT = Path(__file__).parent.parent.parent
 CONF = ROOT / "conf"
@@ -172,7 +172,7 @@ def test_every_client_example_is_complete(tmp_path: Path):
     settings, network = load_settings(folder / "node.toml"), load_network(folder / "network.toml")
     assert {client.name for client in settings.clients} == {p.stem for p in (CONF / "clients").iterdir()}
     for client in settings.clients:
-        made = client_of(client, network, settings.provider_bic)
+        made = build_client(client, network, settings.provider_bic)
         assert made.institution.lei == client.institution
     assert [found for found in as_data("check", folder) if found["verdict"] == "error"] == []
 

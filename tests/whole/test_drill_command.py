@@ -13,32 +13,32 @@ from node.commands.drill import drill
 from node.setup.cards import SetupError
 from node.trials.demo.providers import DemoError
 from node.trials.drill import DRILLS, Drill
-from node.trials.drill.report import Account, Asked, ImpossibleError
+from node.trials.drill.report import DrillLog, DrillParameters, DrillUnsupportedError
 
 APP = typer.Typer()
 APP.command()(drill)
 
 
-async def well(asked: Asked, account: Account) -> None:
+async def well(asked: DrillParameters, account: DrillLog) -> None:
     account.tell(f"seed {asked.seed}, {asked.seconds:g} seconds, {asked.count} times")
-    account.must("all is well", [])
+    account.check("all is well", [])
 
 
-async def broken(_: Asked, account: Account) -> None:
-    account.must("all is well", ["it is not"])
+async def broken(_: DrillParameters, account: DrillLog) -> None:
+    account.check("all is well", ["it is not"])
 
 
-async def stuck(_: Asked, account: Account) -> None:
-    account.must("all is well", [])
+async def stuck(_: DrillParameters, account: DrillLog) -> None:
+    account.check("all is well", [])
     raise DemoError("nothing happens any more")
 
 
-async def blind(_: Asked, account: Account) -> None:
+async def blind(_: DrillParameters, account: DrillLog) -> None:
     account.tell("nothing was looked at")
 
 
-async def impossible(_: Asked, __: Account) -> None:
-    raise ImpossibleError("install it first")
+async def impossible(_: DrillParameters, __: DrillLog) -> None:
+    raise DrillUnsupportedError("install it first")
 
 
 @pytest.fixture(autouse=True)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
-from node.nats.config import ServerSettings
+from node.nats.config import NatsServerSettings
 from node.nats.server import EmbeddedServer
 
 
@@ -16,7 +16,7 @@ async def test_a_node_uses_a_server_of_the_operator(tmp_path: Path):
     first = free_ports(6)
     assert yakujo("init", trial, "--port", str(first)).returncode == 0
     ports = {"client_port": first + 3, "cluster_port": first + 4, "monitor_port": first + 5}
-    server = ServerSettings(
+    server = NatsServerSettings(
         name="operator", directory=tmp_path / "nats", cluster="operator", cluster_secret="", **ports
     )
     async with EmbeddedServer(server) as running:

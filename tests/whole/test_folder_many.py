@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
-from node.store.store import STORE_FILE, each, read_store
+from node.store.store import STORE_FILE, fetch_all, read_store
 
 FILES = int(os.environ.get("YAKUJO_FOLDER_FILES", "10"))
 SEED = int(os.environ.get("YAKUJO_FOLDER_SEED", "1"))
@@ -48,7 +48,7 @@ def drop(folder: Path, name: str, raw: bytes) -> None:
 def in_store(folder: Path, rows: str) -> int:
     """How many such rows the node's store has."""
     with closing(read_store(folder / "data" / STORE_FILE)) as connection:
-        return int(each(connection, f"SELECT COUNT(*) FROM {rows}")[0][0])  # noqa: S608 - our own words
+        return int(fetch_all(connection, f"SELECT COUNT(*) FROM {rows}")[0][0])  # noqa: S608 - our own words
 
 
 def answered(exchange: Path) -> Counter[str]:

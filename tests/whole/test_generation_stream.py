@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from ledger_scene import first, ledger_on, single_settings
 
-from node.ledger.ledger import LedgerRefusedError, LedgerUnavailableError
+from node.ledger.ledger import LedgerUnavailableError, LedgerUnsafeError
 from node.nats.jetstream import JetStreamLedger, LedgerSettings
 from node.nats.server import EmbeddedServer
 
@@ -40,14 +40,14 @@ async def test_streams_of_two_generations_are_never_beside_one_another(tmp_path:
         async with later(server) as ledger:
             await ledger.append(b"first", "sp1-1")
         with pytest.raises(
-            LedgerRefusedError, match="have the stream LEDGER-2, but this node looks for LEDGER"
+            LedgerUnsafeError, match="have the stream LEDGER-2, but this node looks for LEDGER"
         ):
             await ledger_on(server).__aenter__()
-        with pytest.raises(LedgerRefusedError, match="see `yakujo rebuild`"):
+        with pytest.raises(LedgerUnsafeError, match="see `yakujo rebuild`"):
             await ledger_on(server, create=False).__aenter__()
 
 
 async def test_a_lost_stream_is_not_made_anew_by_who_has_read_it(tmp_path: Path):
     async with EmbeddedServer(single_settings(tmp_path)) as server:
-        with pytest.raises(LedgerRefusedError, match="If most of the servers have lost their data for good"):
+        with pytest.raises(LedgerUnsafeError, match="If most of the servers have lost their data for good"):
             await later(server, create=False).__aenter__()

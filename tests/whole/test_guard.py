@@ -21,9 +21,9 @@ from guard_scene import (
 )
 from ledger_scene import first, ledger_on
 
-from node.guard import admission as guard_admission
 from node.guard import own_server as guarding
-from node.guard.state import Condition
+from node.guard import start_check
+from node.guard.state import ServerCondition
 from node.ledger.ledger import LedgerUnavailableError
 from node.nats.server import EmbeddedServer
 
@@ -89,7 +89,7 @@ async def test_damage_is_found_before_the_server_serves_and_mended(
     befalls(network)
     async with Others(network) as others, watching(network.guard()) as guard:
         await fill(others.ledger, BLOCKS + 1, BLOCKS + 21)
-        await until_word(guard, Condition.WELL)
+        await until_word(guard, ServerCondition.WELL)
         await all_blocks(guard, BLOCKS + 20)
         assert guard.state.fenced == guard.state.resynchronised == 1
         assert len(list((network.settings[0].directory / "aside").glob("*/*"))) == asides
@@ -111,7 +111,7 @@ async def test_a_copy_that_ends_early_is_filled_up(
     befalls(network)
     async with Others(network) as others, watching(network.guard()) as guard:
         await fill(others.ledger, BLOCKS + 1, BLOCKS + 11)
-        await until(lambda: guard.state.word is Condition.WELL and guard.state.sequence == BLOCKS + 10)
+        await until(lambda: guard.state.word is ServerCondition.WELL and guard.state.sequence == BLOCKS + 10)
         await all_blocks(guard, BLOCKS + 10)
         assert guard.state.fenced == 0
     assert not (network.settings[0].directory / "aside").exists()
@@ -120,7 +120,7 @@ async def test_a_copy_that_ends_early_is_filled_up(
 async def test_a_running_node_outlives_the_repair_of_its_server(network: Network) -> None:
     """The others go on while a server is mended, and the node's own reader catches up."""
     async with Others(network) as others, watching(network.guard()) as guard:
-        await until_word(guard, Condition.WELL)
+        await until_word(guard, ServerCondition.WELL)
         async with ledger_on(guard.server, "sp1", 3, create=False) as ledger:
             reader = asyncio.create_task(first(ledger, 60, after=BLOCKS))
             await fill(others.ledger, BLOCKS + 1, BLOCKS + 21)
@@ -141,7 +141,7 @@ async def test_a_bit_that_flips_under_a_running_server_is_found(
     """Nobody need read the block for that: the daily sweep over all files does."""
     monkeypatch.setattr(guarding, "SWEEP_SECONDS", 0.0)
     async with Others(network), watching(network.guard()) as guard:
-        await until_word(guard, Condition.WELL)
+        await until_word(guard, ServerCondition.WELL)
         await until((network.settings[0].directory / "blocks.json").exists)
         assert guard.state.fenced == guard.state.restarted == guard.server.restarts == 0
         flip(network.blocks() / "1.blk", 5_000_000)
@@ -155,7 +155,7 @@ async def test_what_a_person_must_do_is_said(network: Network, monkeypatch: pyte
     monkeypatch.setattr(guarding, "STALL_SECONDS", 1.0)
     _flip_in_a_block(network)
     async with watching(network.guard()) as guard:
-        await until_word(guard, Condition.NEEDS_A_PERSON)
+        await until_word(guard, ServerCondition.NEEDS_A_PERSON)
         assert "has stopped at 0 of 300 blocks" in guard.state.text
         assert "not connected: sp2, sp3. Ask their operators" in guard.state.text
         async with Others(network):
@@ -170,13 +170,13 @@ async def test_a_lost_store_waits_until_the_others_hold_everything(
     _lose_the_directory(network)
     guard = network.guard()
     async with EmbeddedServer(network.settings[1]):
-        monkeypatch.setattr(guard_admission, "PEERS_SECONDS", 0.0)
+        monkeypatch.setattr(start_check, "PEERS_SECONDS", 0.0)
         with pytest.raises(LedgerUnavailableError, match="not connected: sp3"):
             await guard.server.__aenter__()
-        assert guard.state.word is Condition.NEEDS_A_PERSON
+        assert guard.state.word is ServerCondition.NEEDS_A_PERSON
         assert not network.store().exists()
         monkeypatch.undo()
-        monkeypatch.setattr(guard_admission, "PEERS_PAUSE_SECONDS", 0.1)
+        monkeypatch.setattr(start_check, "PEERS_PAUSE_SECONDS", 0.1)
         waiting = asyncio.create_task(guard.server.__aenter__())
         async with EmbeddedServer(network.settings[2]):
             await waiting

@@ -11,23 +11,23 @@ from guard_scene import MEMBERS, NEVER_LOW, fill, flip, until, watching
 from ledger_scene import STREAM, alive, api, first, ledger_on, raw_client, single_settings
 
 from node.guard import own_server as guarding
-from node.guard.external_server import ExternalGuard
-from node.guard.own_server import GuardSettings, LedgerDamagedError, ServerGuard
-from node.guard.state import Condition
+from node.guard.external_server import ExternalWatchdog
+from node.guard.own_server import EmbeddedWatchdog, LedgerDamagedError, WatchdogSettings
+from node.guard.state import ServerCondition
 from node.nats import monitoring
 from node.nats import process as nats_process
-from node.nats.config import ServerSettings, examining_config
-from node.nats.process import NatsProcess, usable_binary
+from node.nats.config import NatsServerSettings, render_isolated_config
+from node.nats.process import NatsProcess, find_nats_binary
 from node.nats.server import EmbeddedServer
 from node.nats.stream_settings import stream_config
 
 
-def _settings(folder: Path) -> GuardSettings:
-    return GuardSettings(STREAM, 1, lambda: MEMBERS[:1], folder, NEVER_LOW)
+def _settings(folder: Path) -> WatchdogSettings:
+    return WatchdogSettings(STREAM, 1, lambda: MEMBERS[:1], folder, NEVER_LOW)
 
 
-def _guard(server: ServerSettings, archived: int) -> ServerGuard:
-    return ServerGuard(server, _settings(server.directory.parent), archived=lambda: archived)
+def _guard(server: NatsServerSettings, archived: int) -> EmbeddedWatchdog:
+    return EmbeddedWatchdog(server, _settings(server.directory.parent), archived=lambda: archived)
 
 
 async def _lose_a_block(server: EmbeddedServer) -> None:
@@ -51,7 +51,7 @@ async def test_damage_in_the_only_replica_is_for_a_person(tmp_path: Path, at: in
     flip(settings.directory / "store" / "jetstream" / "$G" / "streams" / STREAM / "msgs" / "1.blk", at)
     with pytest.raises(LedgerDamagedError, match="yakujo rebuild"):
         await guard.server.__aenter__()
-    assert guard.state.word is Condition.NEEDS_A_PERSON
+    assert guard.state.word is ServerCondition.NEEDS_A_PERSON
     assert guard.server.pid is None
 
 
@@ -67,16 +67,16 @@ async def test_a_hole_in_the_only_replica_stops_server_and_node(tmp_path: Path) 
 
 async def test_a_server_that_hangs_is_restarted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """One that no longer answers is of no use to anybody, and does not end when it is asked to."""
-    monkeypatch.setattr(guarding, "LOOK_SECONDS", 0.1)
+    monkeypatch.setattr(guarding, "POLL_SECONDS", 0.1)
     monkeypatch.setattr(guarding, "SILENT_SECONDS", 1.0)
     monkeypatch.setattr(monitoring, "MONITORING_SECONDS", 0.5)
     monkeypatch.setattr(nats_process, "STOP_SECONDS", 0.5)
     async with watching(_guard(single_settings(tmp_path), 0)) as guard:
-        await until(lambda: guard.state.word is Condition.WELL)
+        await until(lambda: guard.state.word is ServerCondition.WELL)
         assert guard.server.pid is not None
         os.kill(guard.server.pid, signal.SIGSTOP)
         await until(lambda: guard.state.restarted == 1)
-        await until(lambda: guard.state.word is Condition.WELL)
+        await until(lambda: guard.state.word is ServerCondition.WELL)
         async with ledger_on(guard.server) as ledger:
             await fill(ledger, 1, 2)
 
@@ -87,8 +87,8 @@ async def test_an_examination_that_outlived_its_daemon_is_ended(tmp_path: Path) 
     async with EmbeddedServer(settings) as server, ledger_on(server) as ledger:
         await fill(ledger, 1, 3)
     config = settings.directory / "examining.conf"
-    config.write_text(examining_config(settings, "x" * 16))
-    orphan = NatsProcess(await usable_binary(settings), config)
+    config.write_text(render_isolated_config(settings, "x" * 16))
+    orphan = NatsProcess(await find_nats_binary(settings), config)
 
     async def ready() -> None:
         await orphan.ports()
@@ -98,7 +98,7 @@ async def test_an_examination_that_outlived_its_daemon_is_ended(tmp_path: Path) 
     assert pid is not None
     async with watching(_guard(settings, 2)) as guard:
         assert not alive(pid)
-        await until(lambda: guard.state.word is Condition.WELL)
+        await until(lambda: guard.state.word is ServerCondition.WELL)
         assert guard.state.sequence == 2
     assert await asyncio.wait_for(orphan.wait(), 5) == 0
 
@@ -108,26 +108,26 @@ async def test_an_external_server_is_watched_and_stopped_by_the_operators_comman
     settings = _settings(tmp_path)
     order = (sys.executable, "-c", "import sys; open(sys.argv[1], 'w').close()", str(tmp_path / "stopped"))
     async with EmbeddedServer(single_settings(tmp_path)) as server:
-        guard = ExternalGuard(server.monitoring, settings, fence_command=order)
+        guard = ExternalWatchdog(server.monitoring, settings, fence_command=order)
         async with ledger_on(server) as ledger:
             await fill(ledger, 1, 3)
             await guard.check()
-            assert (guard.state.word, guard.state.sequence) == (Condition.WELL, 2)
+            assert (guard.state.word, guard.state.sequence) == (ServerCondition.WELL, 2)
             assert len(await first(ledger, 2)) == 2
     async with EmbeddedServer(single_settings(tmp_path / "other")) as server:
         await _lose_a_block(server)
-        guard = ExternalGuard(server.monitoring, settings, fence_command=order)
+        guard = ExternalWatchdog(server.monitoring, settings, fence_command=order)
         with pytest.raises(LedgerDamagedError, match=r"1 of 3 blocks.*has been stopped"):
             await guard.check()
         assert (tmp_path / "stopped").exists()
-        guard = ExternalGuard(server.monitoring, settings, fence_command=("/no/such/command",))
+        guard = ExternalWatchdog(server.monitoring, settings, fence_command=("/no/such/command",))
         with pytest.raises(LedgerDamagedError, match="Stop that nats-server now"):
             await guard.run()
-        assert guard.state.word is Condition.NEEDS_A_PERSON
+        assert guard.state.word is ServerCondition.NEEDS_A_PERSON
 
 
 async def test_an_external_server_without_monitoring_is_told_as_such(tmp_path: Path) -> None:
     """It is not said to be well, as nobody looks."""
-    guard = ExternalGuard(None, _settings(tmp_path))
+    guard = ExternalWatchdog(None, _settings(tmp_path))
     await guard.check()
-    assert guard.state.word is Condition.NEEDS_A_PERSON
+    assert guard.state.word is ServerCondition.NEEDS_A_PERSON

@@ -22,11 +22,11 @@ from guard_scene import (
 from running_node import Daemon, as_data, free_ports, yakujo
 from running_node import until as until_true
 
-from node.guard.disk import DiskMarks
-from node.guard.state import Condition
+from node.guard.disk import DiskThresholds
+from node.guard.state import ServerCondition
 
 MIB = 1024 * 1024
-MARKS = DiskMarks(full_percent=101, low_bytes=8 * MIB, resume_percent=0, resume_bytes=4 * MIB)
+MARKS = DiskThresholds(full_percent=101, low_bytes=8 * MIB, resume_percent=0, resume_bytes=4 * MIB)
 
 
 @pytest.fixture
@@ -49,17 +49,17 @@ async def test_a_full_disk_stops_input_and_heals_by_itself(small_disk: Path, tmp
     network = copied_network(tmp_path / "filled", small_disk.parent)
     ballast = small_disk / "ballast"
     async with Others(network) as others, watching(network.guard(disk=MARKS)) as guard:
-        await until_word(guard, Condition.WELL)
+        await until_word(guard, ServerCondition.WELL)
         assert network.accepting == []
         ballast.write_bytes(bytes(_free(guard_bytes=guard.state.free_bytes) - 2 * MIB))
         await until(lambda: network.accepting == [False])
-        assert guard.state.word is Condition.DISK_LOW
+        assert guard.state.word is ServerCondition.DISK_LOW
         await fill(others.ledger, BLOCKS + 1, BLOCKS + 101)
         await until(lambda: guard.state.sequence is None)
-        assert guard.state.word is Condition.DISK_LOW
+        assert guard.state.word is ServerCondition.DISK_LOW
         ballast.unlink()
         await until(lambda: network.accepting == [False, True])
-        await until(lambda: guard.state.word is Condition.WELL and guard.state.sequence == BLOCKS + 100)
+        await until(lambda: guard.state.word is ServerCondition.WELL and guard.state.sequence == BLOCKS + 100)
         await all_blocks(guard, BLOCKS + 100)
         assert guard.state.restarted >= 1
 

@@ -8,11 +8,11 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from page_people import person
+from page_users import person
 from page_views import viewing
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
-from node.network.loading import load_network
+from node.network.loader import load_network
 from node.setup.settings import load_settings
 
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"

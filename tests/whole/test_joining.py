@@ -16,7 +16,7 @@ from node.keys.files import load_keys
 from node.ledger.block import Block, sign_block
 from node.ledger.entry import RetireEntry, encode_entry
 from node.nats.jetstream import JetStreamLedger, LedgerSettings
-from node.network.loading import load_network
+from node.network.loader import load_network
 
 ALL = ("sp1", "sp2", "sp3", "sp4")
 pytestmark = [pytest.mark.xdist_group("running node"), pytest.mark.timeout(400)]

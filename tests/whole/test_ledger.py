@@ -23,15 +23,15 @@ from ledger_scene import (
 )
 from nats.aio.msg import Msg
 
-from node.ledger.ledger import LedgerError, LedgerGapError, LedgerRefusedError, LedgerUnavailableError
+from node.ledger.ledger import LedgerError, LedgerGapError, LedgerUnavailableError, LedgerUnsafeError
 from node.nats import feed as jetstream_feed
 from node.nats import jetstream
-from node.nats.feed import Feed
+from node.nats.feed import BlockFeed
 from node.nats.jetstream import JetStreamLedger
+from node.nats.local_feed import holds_stream, is_from_leader
 from node.nats.monitoring import peer_id
-from node.nats.near_feed import holds, is_of_leader
 from node.nats.server import EmbeddedServer
-from node.nats.stream_settings import monitoring_findings, stream_config
+from node.nats.stream_settings import check_monitoring, stream_config
 
 # Where a server dies as it is greeted, nats-py drops the connection without closing it: Python 3.13 says so.
 pytestmark = pytest.mark.filterwarnings("ignore:unclosed <StreamWriter:ResourceWarning")
@@ -109,8 +109,8 @@ def test_a_server_counts_before_its_name_is_known() -> None:
     unknown = {"name": "Server name unknown at this time", "peer": peer_id("sp2")}
     known = {"name": "sp3", "peer": peer_id("sp3")}
     info = {"cluster": {"leader": "sp1", "replicas": [unknown, known]}}
-    assert [sp for sp in ("sp1", "sp2", "sp3", "sp4") if holds(info, sp)] == ["sp1", "sp2", "sp3"]
-    assert holds({"cluster": None}, "sp1"), "servers that form no cluster"
+    assert [sp for sp in ("sp1", "sp2", "sp3", "sp4") if holds_stream(info, sp)] == ["sp1", "sp2", "sp3"]
+    assert holds_stream({"cluster": None}, "sp1"), "servers that form no cluster"
 
 
 async def _served_by(server: EmbeddedServer) -> list[str]:
@@ -148,7 +148,7 @@ def test_who_has_lost_its_copy_does_not_tell_how_far_the_ledger_goes(
     info: dict[str, Any], *, is_leaders: bool
 ) -> None:
     """Only the leader's answer counts: who answers does not stand among its own replicas."""
-    assert is_of_leader(info) is is_leaders
+    assert is_from_leader(info) is is_leaders
 
 
 async def test_one_member_works_and_remembers(tmp_path: Path) -> None:
@@ -181,7 +181,7 @@ async def test_who_has_not_read_its_own_blocks_publishes_nothing(tmp_path: Path)
             await now.append(b"first again", "sp1-1-x", 0)
         assert await now.append(b"second", "sp1-2", 1) == 3  # what others have said since is no hindrance
         assert await now.append(b"third", "sp1-3", 1) == 4  # it knows its own from here on
-        condition = await late._fence.condition(4)
+        condition = await late._fence.condition_headers(4)
         await now.append(b"fourth", "sp1-4", 4)
         with pytest.raises(LedgerUnavailableError, match="wrong last sequence: 5"):
             await late._publish(b"beside it", condition, 1.0)
@@ -247,13 +247,13 @@ async def test_a_gap_is_named(tmp_path: Path) -> None:
         for number in range(3):
             await client.jetstream().publish("ledger.sp1", b"%d" % number)
         await api(client, f"STREAM.MSG.DELETE.{STREAM}", {"seq": 2, "no_erase": True})
-        feed = Feed(client, STREAM, 0)
+        feed = BlockFeed(client, STREAM, 0)
         await feed.open()
         await api(client, f"CONSUMER.CREATE.{feed.path}", feed.request)
         assert await feed.next() == (1, b"0")
         with pytest.raises(LedgerGapError, match="expected sequence 2, saw 3"):
             await feed.next()
-        holes = await monitoring_findings(server.monitoring, STREAM)
+        holes = await check_monitoring(server.monitoring, STREAM)
         assert ["has holes" in str(finding) for finding in holes] == [True]
 
 
@@ -282,4 +282,4 @@ async def test_an_unanswered_append_is_an_operating_error(tmp_path: Path) -> Non
 
 def test_errors_of_a_ledger_have_one_root() -> None:
     """A caller can treat all of them alike."""
-    assert {LedgerUnavailableError, LedgerGapError, LedgerRefusedError} <= set(LedgerError.__subclasses__())
+    assert {LedgerUnavailableError, LedgerGapError, LedgerUnsafeError} <= set(LedgerError.__subclasses__())

@@ -17,11 +17,11 @@ from ledger_scene import (
     single_settings,
 )
 
-from node.guard.look import looked
-from node.ledger.ledger import LedgerRefusedError, LedgerUnavailableError
-from node.nats.config import server_config
+from node.guard.server_snapshot import poll_server
+from node.ledger.ledger import LedgerUnavailableError, LedgerUnsafeError
+from node.nats.config import render_server_config
 from node.nats.server import EmbeddedServer
-from node.nats.stream_settings import stream_config, stream_findings, version_findings
+from node.nats.stream_settings import check_server_version, check_stream_config, stream_config
 
 
 async def test_wrong_stream_settings_are_refused_all_at_once(tmp_path: Path) -> None:
@@ -29,7 +29,7 @@ async def test_wrong_stream_settings_are_refused_all_at_once(tmp_path: Path) -> 
     async with EmbeddedServer(single_settings(tmp_path)) as server, raw_client(server) as client:
         wrong = {"deny_delete": False, "deny_purge": False, "max_age": 10**18, "discard": "old"}
         await api(client, f"STREAM.CREATE.{STREAM}", stream_config(STREAM, 1) | wrong)
-        with pytest.raises(LedgerRefusedError) as caught:
+        with pytest.raises(LedgerUnsafeError) as caught:
             await ledger_on(server).__aenter__()
         text = str(caught.value)
         assert len(caught.value.findings) == len(wrong)
@@ -44,9 +44,9 @@ async def test_what_others_do_to_the_streams_is_seen(tmp_path: Path) -> None:
         ledger_on(server) as ledger,
     ):
         await ledger.append(b"block", "1")
-        assert (await looked(server.monitoring, STREAM, 1)).strange == ()
+        assert (await poll_server(server.monitoring, STREAM, 1)).strange == ()
         await api(client, "STREAM.CREATE.OTHER", {"name": "OTHER", "subjects": ["other"]})
-        assert (await looked(server.monitoring, STREAM, 1)).strange == ("OTHER",)
+        assert (await poll_server(server.monitoring, STREAM, 1)).strange == ("OTHER",)
         assert (await ledger.head(), ledger.is_gone) == (1, False)
         await api(client, f"STREAM.DELETE.{STREAM}", {})
         with pytest.raises(LedgerUnavailableError, match="stream not found"):
@@ -71,18 +71,18 @@ async def test_a_server_that_does_not_sync_is_refused(tmp_path: Path) -> None:
     settings = single_settings(tmp_path)
     settings.directory.mkdir()
     config = settings.directory / "lazy.conf"
-    config.write_text(server_config(settings, "x" * 16).replace(", sync_interval: always", ""))
+    config.write_text(render_server_config(settings, "x" * 16).replace(", sync_interval: always", ""))
     server = EmbeddedServer(settings)
     server.password = "x" * 16
     process = await asyncio.create_subprocess_exec(Path(sys.executable).parent / "nats-server", "-c", config)
     try:
-        with pytest.raises(LedgerRefusedError, match="sync_interval: always"):
+        with pytest.raises(LedgerUnsafeError, match="sync_interval: always"):
             await ledger_on(server).__aenter__()
         async with ledger_on(server, monitoring=None) as ledger:
             findings = await ledger.check()
             assert [finding.refuse for finding in findings] == [False]
             assert "no monitoring URL" in str(findings[0])
-        with pytest.raises(LedgerRefusedError, match="correct the URL"):
+        with pytest.raises(LedgerUnsafeError, match="correct the URL"):
             await ledger_on(server, monitoring="http://127.0.0.1:1").__aenter__()
     finally:
         process.terminate()
@@ -102,22 +102,22 @@ async def test_without_a_quorum_the_wait_ends_and_says_why(tmp_path: Path) -> No
 async def test_settings_that_waiting_never_mends_are_refused_at_once(tmp_path: Path) -> None:
     """Three replicas on one lone server, and a ledger that has vanished, are told as what they are."""
     async with EmbeddedServer(single_settings(tmp_path)) as server:
-        with pytest.raises(LedgerRefusedError, match="cannot be made"):
+        with pytest.raises(LedgerUnsafeError, match="cannot be made"):
             await ledger_on(server, replicas=3).__aenter__()
-        with pytest.raises(LedgerRefusedError, match="the stream was deleted or lost"):
+        with pytest.raises(LedgerUnsafeError, match="the stream was deleted or lost"):
             await ledger_on(server, create=False).__aenter__()
 
 
 @pytest.mark.parametrize("version", ["2.15.1", "v2.15.1", "2.16.0-RC.1", "3.0.0"])
 def test_new_servers_are_accepted(version: str) -> None:
     """The floor is a floor."""
-    assert version_findings(version) == ()
+    assert check_server_version(version) == ()
 
 
 @pytest.mark.parametrize("version", ["2.15.0", "2.10.29", "1.99.99", "", "newest"])
 def test_old_servers_are_refused(version: str) -> None:
     """Versions that lose data are not run."""
-    assert [finding.refuse for finding in version_findings(version)] == [True]
+    assert [finding.refuse for finding in check_server_version(version)] == [True]
 
 
 @pytest.mark.parametrize(
@@ -134,5 +134,5 @@ def test_old_servers_are_refused(version: str) -> None:
 def test_each_dangerous_stream_setting_is_found(change: dict[str, Any], name: str) -> None:
     """No setting that loses or alters blocks passes."""
     config = stream_config(STREAM, 3)
-    assert stream_findings(config, STREAM, 3) == ()
-    assert [name in str(finding) for finding in stream_findings(config | change, STREAM, 3)] == [True]
+    assert check_stream_config(config, STREAM, 3) == ()
+    assert [name in str(finding) for finding in check_stream_config(config | change, STREAM, 3)] == [True]

@@ -13,7 +13,7 @@ from released_nodes import RELEASED, missing, unpacked, with_free_ports
 from running_node import Daemon, as_data, yakujo
 
 from node.store import migrations
-from node.store.seal import wal_of
+from node.store.seal import wal_path
 from node.store.store import STORE_FILE, close_store, open_store
 
 NEXT = (sys.executable, str(Path(__file__).parent.parent / "scenes" / "next_release.py"))
@@ -30,7 +30,7 @@ def test_a_kill_at_any_moment_leaves_the_old_store_and_the_next_start_goes_on(tm
     told = as_data("trades", folder)
     for moment in MOMENTS:
         killed_at(moment, folder)
-        assert (wal_of(store).stat().st_size > 0) == (moment != MOMENTS[0])  # a part of the change
+        assert (wal_path(store).stat().st_size > 0) == (moment != MOMENTS[0])  # a part of the change
         assert as_data("trades", folder) == told
         with closing(open_store(copy_of(store, tmp_path / "aside"))) as connection:  # it looks it over
             assert connection.execute("PRAGMA user_version").fetchone() == (migrations.SCHEMA_VERSION,)
@@ -57,6 +57,6 @@ def killed_at(moment: str, folder: Path) -> None:
 def copy_of(store: Path, folder: Path) -> Path:
     """A store with its log, elsewhere."""
     folder.mkdir(exist_ok=True)
-    for file in (store, wal_of(store)):
+    for file in (store, wal_path(store)):
         shutil.copyfile(file, folder / file.name)
     return folder / store.name

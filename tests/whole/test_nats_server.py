@@ -20,18 +20,18 @@ from ledger_scene import (
 )
 
 from node.ledger.ledger import LedgerUnavailableError
-from node.nats.config import ServerSettings
+from node.nats.config import NatsServerSettings
 from node.nats.server import EmbeddedServer, ServerMissingError, ServerSettingsError, ServerStartError
 
 DAEMON = """
 import asyncio, sys
 from pathlib import Path
-from node.nats.config import ServerSettings
+from node.nats.config import NatsServerSettings
 from node.nats.server import EmbeddedServer
 
 async def main():
     client, cluster, monitor = map(int, sys.argv[2:])
-    settings = ServerSettings("sp1", Path(sys.argv[1]), client, cluster, monitor, "test", "0123456789abcdef")
+    settings = NatsServerSettings("sp1", Path(sys.argv[1]), client, cluster, monitor, "test", "0123456789abcdef")
     async with EmbeddedServer(settings) as server:
         print(server.pid, flush=True)
         await asyncio.sleep(600)
@@ -87,7 +87,9 @@ async def test_what_keeps_a_server_from_starting_is_shown(tmp_path: Path) -> Non
         with pytest.raises(ServerStartError, match="address already in use"):
             await EmbeddedServer(settings).__aenter__()
     for binary, text in ((tmp_path / "none", "cannot be run"), (Path("/bin/echo"), "is needed")):
-        changed = ServerSettings("sp1", settings.directory, 1, 2, 3, "test", CLUSTER_SECRET, binary=binary)
+        changed = NatsServerSettings(
+            "sp1", settings.directory, 1, 2, 3, "test", CLUSTER_SECRET, binary=binary
+        )
         with pytest.raises(ServerMissingError, match=text):
             await EmbeddedServer(changed).__aenter__()
 
@@ -104,7 +106,7 @@ async def test_what_keeps_a_server_from_starting_is_shown(tmp_path: Path) -> Non
 async def test_settings_cannot_write_configuration(tmp_path: Path, change: dict[str, Any], text: str) -> None:
     """No value can say something else in the server's configuration than it means."""
     fields = {"name": "sp1", "cluster": "test", "cluster_secret": CLUSTER_SECRET, "routes": ("127.0.0.1:1",)}
-    settings = ServerSettings(
+    settings = NatsServerSettings(
         directory=tmp_path, client_port=1, cluster_port=2, monitor_port=3, **fields | change
     )
     with pytest.raises(ServerSettingsError, match=text):

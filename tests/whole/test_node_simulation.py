@@ -12,13 +12,13 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import pytest
-from market import CLIENTS, Plan, plan
-from node_world import accepted, live
 from scene import Node, Scene, digest, first_answers, outcomes
+from simulation import accepted, live
+from simulation_plan import CLIENTS, SimulationPlan, plan
 from virtual_time import run
 
-from node.publishing import flights
-from node.replica import looking_ahead
+from node.publishing import block_builder
+from node.replica import lookahead
 
 SEEDS = 40
 MEMORY = Path("/dev/shm")  # noqa: S108 - nothing here rests on a disk, and many disks are slow
@@ -27,8 +27,8 @@ MEMORY = Path("/dev/shm")  # noqa: S108 - nothing here rests on a disk, and many
 @pytest.fixture(autouse=True)
 def _judges_decide_all(monkeypatch: pytest.MonkeyPatch) -> None:
     """Some nodes have judges, and these are to decide whatever they can."""
-    monkeypatch.setattr(looking_ahead, "WORTH_JUDGING", 1)
-    monkeypatch.setattr(flights, "WORTH_A_SECOND", 1)
+    monkeypatch.setattr(lookahead, "WORTH_JUDGING", 1)
+    monkeypatch.setattr(block_builder, "WORTH_A_SECOND", 1)
 
 
 @pytest.fixture
@@ -95,7 +95,7 @@ def assert_one_state(scene: Scene) -> None:
     assert all(len(found) == 1 for found in state.values())
 
 
-def assert_all_answered(chosen: Plan, scene: Scene) -> None:
+def assert_all_answered(chosen: SimulationPlan, scene: Scene) -> None:
     """What a node took is kept and said in order; it is refused, or has one answer at each node."""
     expected: Counter[str] = Counter()
     for (sp, name), taken in accepted(chosen).items():

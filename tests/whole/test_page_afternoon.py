@@ -10,7 +10,7 @@ from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 from running_node import as_data, yakujo
 
-from scripts.page_pictures import CHROMIUM, played, signed_in
+from scripts.page_pictures import CHROMIUM, open_signed_in, run_demo_nodes
 
 pytestmark = [
     pytest.mark.xdist_group("demo"),
@@ -28,7 +28,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def addresses(folder: Path) -> Iterator[dict[str, str]]:
-    with played(folder, blocks=200) as found:
+    with run_demo_nodes(folder, blocks=200) as found:
         yield found
 
 
@@ -42,7 +42,9 @@ def browser() -> Iterator[Browser]:
 
 @pytest.fixture(scope="module")
 def page(browser: Browser, addresses: dict[str, str]) -> Page:
-    return signed_in(browser, addresses[MANAGER], locale="en-GB", viewport={"width": 1280, "height": 860})
+    return open_signed_in(
+        browser, addresses[MANAGER], locale="en-GB", viewport={"width": 1280, "height": 860}
+    )
 
 
 @pytest.fixture
@@ -176,7 +178,7 @@ def test_an_address_signs_in_once(browser: Browser, addresses: dict[str, str], p
 
 def test_nobody_sees_anothers_trade(browser: Browser, addresses: dict[str, str], today: Page):
     """A trade of the broker with another firm is not there for this one."""
-    broker = signed_in(browser, addresses[BROKER], locale="en-GB")
+    broker = open_signed_in(browser, addresses[BROKER], locale="en-GB")
     links = [one.get_attribute("href") for one in broker.locator("main a[href^='/trades/']").all()]
     own = {one.get_attribute("href") for one in today.locator("main a[href^='/trades/']").all()}
     [*others] = [one for one in links if one not in own]

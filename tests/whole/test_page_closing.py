@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 
-from node.people.sign_ins import SIGN_IN_PATH, SignIns
-from node.trials.demo.secrecy import found_in
-from scripts.page_pictures import CHROMIUM, played, signed_in
+from node.people.sessions import SIGN_IN_PATH, PageSessions
+from node.trials.demo.secrecy import search_files
+from scripts.page_pictures import CHROMIUM, open_signed_in, run_demo_nodes
 
 pytestmark = [
     pytest.mark.xdist_group("demo"),
@@ -31,7 +31,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def addresses(folder: Path) -> Iterator[dict[str, str]]:
-    with played(folder, blocks=200) as found:
+    with run_demo_nodes(folder, blocks=200) as found:
         yield found
 
 
@@ -48,22 +48,22 @@ def test_two_people_end_the_afternoon(browser: Browser, addresses: dict[str, str
 
     What another manager has refused at the third provider is left to that one: nobody can affirm for it.
     """
-    manager, broker = (signed_in(browser, addresses[firm], locale="en-GB") for firm in (MANAGER, BROKER))
+    manager, broker = (open_signed_in(browser, addresses[firm], locale="en-GB") for firm in (MANAGER, BROKER))
     first = open_trades(manager)[0]
     write(manager, first, QUESTION)
     write(broker, first, ANSWER)
     typed = correct(manager, first)
     assert end_all(manager) == []
     [refused] = end_all(broker)
-    third = signed_in(browser, address(folder / "sp3", "manager-c"), locale="en-GB")
+    third = open_signed_in(browser, address(folder / "sp3", "manager-c"), locale="en-GB")
     accept(third, refused)
     for page in (manager, broker):
         page.goto(home(page))
         expect(page.get_by_role("heading", level=1)).to_have_text(DONE, timeout=SOON)
 
     told = {QUESTION, ANSWER, *typed}
-    assert found_in(folder / "sp1", told) == found_in(folder / "sp2", told) == told
-    assert found_in(folder / "sp3", told) == set()
+    assert search_files(folder / "sp1", told) == search_files(folder / "sp2", told) == told
+    assert search_files(folder / "sp3", told) == set()
     answer = third.goto(f"{home(third)}{first}")
     assert answer is not None
     assert answer.status == 404
@@ -124,4 +124,4 @@ def accept(page: Page, trade: str) -> bool:
 def address(provider: Path, person: str) -> str:
     """An address that signs a person in, as `yakujo page invite` prints it."""
     port = tomllib.loads((provider / "node.toml").read_text("utf-8"))["page"]["port"]
-    return f"http://127.0.0.1:{port}{SIGN_IN_PATH}/{SignIns(provider / 'data').address_for(person)}"
+    return f"http://127.0.0.1:{port}{SIGN_IN_PATH}/{PageSessions(provider / 'data').create_link(person)}"

@@ -6,22 +6,22 @@ from pathlib import Path
 
 import pytest
 from aiohttp import ClientSession, DummyCookieJar
-from founding import INVESTOR, SERVED, founded
 from http_scene import listening
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from network_setup import INVESTOR, SERVED, founded
 from page_browser import Page
 from running_node import PATIENCE_SECONDS, free_ports
 from scene import in_folder, running
 
-from node.desk.desk import Desk
-from node.page.child import PageChild
-from node.people.sign_ins import SignIns
+from node.desk.dispatcher import ActionDispatcher
+from node.page.child import PageSupervisor
+from node.people.sessions import PageSessions
 from node.register.ledger_time import machine_clock
-from node.replica.assembly import today_by
+from node.replica.assembly import make_business_date_clock
 from node.setup.node_folder import write_toml
 from node.setup.page_settings import PageSettings
-from node.setup.people_files import people_beside
+from node.setup.user_files import read_user_files
 
 
 @pytest.mark.asyncio
@@ -29,8 +29,8 @@ async def test_the_pages_own_process_has_the_node_do_it(tmp_path: Path):
     found = in_folder(tmp_path / "nodes", MemoryLedger())
     for node in found.nodes.values():
         node.network = founded(SERVED, "matching/3")
-        node.desk = Desk(node.settings, node.network)
-        node.today = today_by(node.network, machine_clock)()
+        node.desk = ActionDispatcher(node.settings, node.network)
+        node.today = make_business_date_clock(node.network, machine_clock)()
     node, port = found.sp2, free_ports(1)
     (tmp_path / "people").mkdir()
     (tmp_path / "people" / "tanaka.toml").write_text(
@@ -40,18 +40,18 @@ async def test_the_pages_own_process_has_the_node_do_it(tmp_path: Path):
     changes = {"page": PageSettings(port=port), "network_file": tmp_path / "network.toml"}
     settings = node.settings.model_copy(update=changes)
     settings._file = tmp_path / "node.toml"
-    settings = settings.with_people(people_beside(settings._file))
+    settings = settings.with_users(read_user_files(settings._file))
     async with running(found):
         await found.sp1.arrives("broker", report("B5", order="T5"))
         await found.sp2.arrives("investor", file(block("A5", order="T5", commission="50000")))
         await found.settled()
-        child = PageChild(settings, node.network)
+        child = PageSupervisor(settings, node.network)
         child.desk = node.desk
         serving = asyncio.create_task(child.run())
         try:
             await listening(port, PATIENCE_SECONDS)
             async with ClientSession(cookie_jar=DummyCookieJar()) as session:
-                page = Page(None, SignIns(node.folder), session, port)
+                page = Page(None, PageSessions(node.folder), session, port)
                 browser = page.browser()
                 await browser.sign_in(page.sign_ins, "tanaka")
                 text = (await browser.get("/trades/A5")).text

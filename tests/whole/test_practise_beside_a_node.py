@@ -5,12 +5,12 @@ from pathlib import Path
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
 from node.setup.settings import load_settings
-from node.trials.practise.practice import Practice
-from node.trials.practise.turns import Turn
+from node.trials.practise.outcomes import PracticeOutcome
+from node.trials.practise.practice import PracticeSession
 
 
-def started(folder: Path, said: list[str], fixed: Turn | None = None) -> Practice:
-    return Practice(folder, load_settings(folder / "node.toml"), fixed, said.append)
+def started(folder: Path, said: list[str], fixed: PracticeOutcome | None = None) -> PracticeSession:
+    return PracticeSession(folder, load_settings(folder / "node.toml"), fixed, said.append)
 
 
 def of_manager(folder: Path, reference: str) -> Path:
@@ -29,7 +29,7 @@ def test_each_trade_is_answered_otherwise_and_a_restart_goes_on(tmp_path: Path):
     assert practice.connect()
 
     def hears(*words: str) -> bool:
-        practice.look()
+        practice.poll()
         return any(all(word in line for word in words) for line in said)
 
     with Daemon(node) as daemon:
@@ -41,8 +41,8 @@ def test_each_trade_is_answered_otherwise_and_a_restart_goes_on(tmp_path: Path):
         until(lambda: hears("B20261120-1: one yen less commission", "mismatched", "refused"))
         statuses = {one["status"] for one in as_data("trades", node)}
         assert statuses == {"MAGR", "MISM"}
-        practice = started(node, said, Turn.CANCELLED)
+        practice = started(node, said, PracticeOutcome.CANCELLED)
         daemon.drop("manager-cp932", of_manager(node, "A-2"))
         until(lambda: hears("A-2: the other side asks you to cancel it"))
-        practice.look()
+        practice.poll()
         assert len([line for line in said if line.startswith("A-1")]) == 2

@@ -10,12 +10,12 @@ import pytest
 from consortium import Consortium, done, level, running
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
-from node.recovery.rebuild import enter, look, propose, sign
+from node.recovery.rebuild import adopt_generation, inspect_archive, propose_generation, sign_generation
 from node.setup.node_folder import NODE_FILE
 from node.setup.settings import load_settings
 from node.trials.demo import Demo
-from node.trials.demo.programme import programme
 from node.trials.demo.providers import ProviderProcess
+from node.trials.demo.scenario_builder import build_scenario
 
 ALL = ("sp1", "sp2", "sp3")
 BLOCKS = 60
@@ -31,10 +31,10 @@ async def test_under_load_nothing_is_lost_and_nobody_goes_on_alone(tmp_path: Pat
     Started as if nothing had been, those two do not go on. After the rebuild each message is answered once,
     and all archives are alike: what was on its way is published again behind what was carried over.
     """
-    async with Demo(programme(BLOCKS, seed=7), tmp_path) as demo:
+    async with Demo(build_scenario(BLOCKS, seed=7), tmp_path) as demo:
         async with asyncio.TaskGroup() as group:
             group.create_task(demo.play())
-            await demo.until(0.4)
+            await demo.wait_for_progress(0.4)
             assert demo.outstanding, "there is nothing left to be disturbed"
             for provider in demo.providers.values():
                 await provider.kill(ProviderProcess.DAEMON)
@@ -45,7 +45,7 @@ async def test_under_load_nothing_is_lost_and_nobody_goes_on_alone(tmp_path: Pat
             await asyncio.to_thread(rebuild, folders, tmp_path / "statement.toml")
             for provider in demo.providers.values():
                 await provider.start()
-        await demo.settle()
+        await demo.wait_until_idle()
         assert demo.deviations() == []
     assert_alike(folders)
     for folder in folders:
@@ -152,11 +152,11 @@ def do_not_go_on(folders: list[Path]) -> None:
 def rebuild(folders: list[Path], file: Path) -> None:
     """What the operators do: who has most proposes, another signs, all apply."""
     nodes = [load_settings(folder / NODE_FILE) for folder in folders]
-    proposer, signer, _ = sorted(nodes, key=lambda node: look(node)[1].sequence, reverse=True)
-    propose(proposer, file)
-    sign(signer, file)
+    proposer, signer, _ = sorted(nodes, key=lambda node: inspect_archive(node)[1].sequence, reverse=True)
+    propose_generation(proposer, file)
+    sign_generation(signer, file)
     for node in nodes:
-        enter(node, file)
+        adopt_generation(node, file)
 
 
 def trade(consortium: Consortium, number: int) -> None:

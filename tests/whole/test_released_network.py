@@ -13,13 +13,13 @@ from released_nodes import MOVES_ON, missing, unpacked, with_free_ports
 from running_node import YAKUJO
 
 from node.trials.demo import Demo
-from node.trials.demo.book import Book
-from node.trials.demo.ledger_view import head_deviations
+from node.trials.demo.ledger_view import check_ledger_roots
 from node.trials.demo.market import MANAGERS, PROVIDERS
 from node.trials.demo.native_messages import BrokerReporting
-from node.trials.demo.providers import Provider
-from node.trials.demo.scenario import Block, Scenario
-from node.trials.demo.stories import Teller
+from node.trials.demo.providers import DemoProvider
+from node.trials.demo.random_trades import DemoTradeGenerator
+from node.trials.demo.scenario import Scenario, ScenarioBlock
+from node.trials.demo.stories import StoryBuilder
 
 FIRST_BLOCK = 901  # beyond those that the nodes know
 ALL = ("--limit", "1000")  # a node lists its latest trades only
@@ -46,14 +46,14 @@ async def test_a_released_network_goes_on_where_it_was(releases: list[Path], tmp
                 stats = await _printed("stats", network / sp)
                 assert list(missing(_told(release, sp, "stats"), stats, MOVES_ON)) == []
             await demo.play()
-            await demo.until(1.0)
+            await demo.wait_for_progress(1.0)
             for sp in PROVIDERS:
                 trades = await _printed("trades", network / sp, *ALL)
                 told = _told(release, sp, "trades")
                 known = {trade["trade"] for trade in told}
                 assert list(missing(told, [trade for trade in trades if trade["trade"] in known])) == []
                 assert {trade["status"] for trade in trades if trade["trade"] not in known} == {"MAGR"}
-            assert list(head_deviations(tuple(demo.providers.values()))) == []
+            assert list(check_ledger_roots(tuple(demo.providers.values()))) == []
 
 
 async def _printed(command: str, node: Path, *options: str) -> Any:
@@ -68,7 +68,7 @@ def _told(release: Path, sp: str, name: str) -> Any:
     return json.loads((release / "said" / f"{sp}-{name}.json").read_text(encoding="utf-8"))
 
 
-def _providers(network: Path) -> tuple[Provider, ...]:
+def _providers(network: Path) -> tuple[DemoProvider, ...]:
     """The nodes, where they lie now, on ports that are free."""
     with_free_ports([network / sp for sp in PROVIDERS])
     found = []
@@ -78,16 +78,17 @@ def _providers(network: Path) -> tuple[Provider, ...]:
             text = _OWN_FOLDER.sub(str(network), file.read_text(encoding="utf-8"))
             file.write_text(text, encoding="utf-8")
             port = max([port, *map(int, _FIX_PORT.findall(text))])
-        found.append(Provider(sp, network / sp, port))
+        found.append(DemoProvider(sp, network / sp, port))
     return tuple(found)
 
 
 def _agreeing() -> Scenario:
     """One new trade of the broker's with each asset manager."""
-    book = Book(Random(FIRST_BLOCK))
+    book = DemoTradeGenerator(Random(FIRST_BLOCK))
     blocks = [
-        Block(number, manager.client, "matched") for number, manager in enumerate(MANAGERS, FIRST_BLOCK)
+        ScenarioBlock(number, manager.client, "matched")
+        for number, manager in enumerate(MANAGERS, FIRST_BLOCK)
     ]
     for block, manager in zip(blocks, MANAGERS, strict=True):
-        Teller(book, block, manager, BrokerReporting.REPORT).matched()
+        StoryBuilder(book, block, manager, BrokerReporting.REPORT).matched()
     return Scenario(tuple(blocks))

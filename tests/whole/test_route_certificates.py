@@ -11,10 +11,10 @@ from ledger_scene import CLUSTER_SECRET, PATIENCE_SECONDS, cluster_settings, raw
 from nats.aio.client import Client
 from nats.aio.subscription import Subscription
 
-from node.nats.monitoring import monitored
-from node.nats.route_certificates import RouteFiles
+from node.nats.monitoring import fetch_monitoring
+from node.nats.route_certificates import RouteCertificates
 from node.nats.server import EmbeddedServer
-from node.trials.ports import ports_in_a_row
+from node.trials.ports import claim_ports
 
 SAID = b"nobody reads this on its way"
 
@@ -25,16 +25,16 @@ async def test_members_alone_get_in_and_nobody_reads_what_they_say(tmp_path: Pat
     Letting it in ends no connection; a member is known by its old key while the new one is being voted for.
     """
     first, second, third = cluster_settings(tmp_path)
-    heard, port = bytearray(), ports_in_a_row(1)[0]
+    heard, port = bytearray(), claim_ports(1)[0]
     relay = await asyncio.start_server(_relay(first.cluster_port, heard), "127.0.0.1", port)
     first = replace(first, routes=("127.0.0.1:1",))
     second = replace(second, routes=(f"127.0.0.1:{port}",))
     third = replace(third, routes=(f"127.0.0.1:{first.cluster_port}",))
     keys = [Ed25519PrivateKey.generate() for _ in range(4)]
     known = [key.public_key() for key in keys[:2]]
-    RouteFiles(first, keys[:1]).write(known, joining=False)
-    RouteFiles(second, [keys[1], keys[3]]).write(known, joining=False)
-    RouteFiles(third, keys[2:3]).write([], joining=True)
+    RouteCertificates(first, keys[:1]).write(known, joining=False)
+    RouteCertificates(second, [keys[1], keys[3]]).write(known, joining=False)
+    RouteCertificates(third, keys[2:3]).write([], joining=True)
 
     async with contextlib.AsyncExitStack() as stack:
         await stack.enter_async_context(relay)
@@ -53,8 +53,8 @@ async def test_members_alone_get_in_and_nobody_reads_what_they_say(tmp_path: Pat
             while turned_away not in (first.directory / "nats.log").read_bytes():  # noqa: ASYNC110 - as below
                 await asyncio.sleep(0.05)
         assert await _connected(one) == {"sp2"}
-        RouteFiles(first, keys[:1]).write([key.public_key() for key in keys[:3]], joining=False)
-        assert one.read_again()
+        RouteCertificates(first, keys[:1]).write([key.public_key() for key in keys[:3]], joining=False)
+        assert one.reload()
         await _until_connected(one, {"sp2", "sp3"})
         await _until_heard(speaker, subscription)
         assert speaker.stats["reconnects"] == listener.stats["reconnects"] == 0
@@ -93,7 +93,7 @@ async def _until_heard(speaker: Client, subscription: Subscription) -> None:
 
 
 async def _connected(server: EmbeddedServer) -> set[str]:
-    routes = (await monitored(server.monitoring, "/routez")).get("routes") or ()
+    routes = (await fetch_monitoring(server.monitoring, "/routez")).get("routes") or ()
     return {route["remote_name"] for route in routes}
 
 

@@ -15,7 +15,7 @@ import tomli_w
 from consortium import Consortium, done, level, running
 from running_node import as_data, until
 
-from node.network.loading import load_network
+from node.network.loader import load_network
 from node.setup.cards import make_member
 from node.setup.node_folder import write_node
 

@@ -14,10 +14,10 @@ from typing import Annotated, Any
 
 from pydantic import Field, ValidationError
 
-from adapters.format import Decoded
-from adapters.json_text import is_deeper
-from adapters.mapping.layout_faults import fault_of
-from adapters.value_faults import NO_DATE
+from adapters.format import NativeMessage
+from adapters.json_depth import exceeds_depth
+from adapters.mapping.canonical_errors import convert_pydantic_error
+from adapters.validation_messages import NO_DATE
 from canonical.base import Canonical
 from canonical.identifiers import Party
 from canonical.message import NODE_KINDS, Kind, Message
@@ -44,7 +44,7 @@ class Submitted(Canonical):
 class CanonicalJson:
     """The pure codec of submissions in canonical JSON."""
 
-    def decode(self, raw: bytes) -> tuple[Decoded, ...]:
+    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Check that `raw` is JSON within the limits, and return its text as one message."""
         try:
             text = raw.decode("utf-8-sig")  # RFC 8259 lets a reader pass over a byte order mark
@@ -54,7 +54,7 @@ class CanonicalJson:
             return (_undecodable(Rule.EMPTY, "the body is empty: send a submission"),)
         if len(raw) > BYTES_MAX:
             return (_undecodable(Rule.TOO_LARGE, f"more than {BYTES_MAX} bytes: split it"),)
-        if is_deeper(text, DEPTH_MAX):
+        if exceeds_depth(text, DEPTH_MAX):
             return (
                 _undecodable(
                     Rule.TOO_LARGE,
@@ -62,18 +62,18 @@ class CanonicalJson:
                 ),
             )
         try:
-            _tree(text)
+            _parse_json(text)
         except json.JSONDecodeError as error:
             return (
                 _undecodable(
                     Rule.STRUCTURE, f"not valid JSON: {error.msg} at line {error.lineno}: correct it"
                 ),
             )
-        except _OddError as error:
+        except _AmbiguousJsonError as error:
             return (_undecodable(Rule.STRUCTURE, error.text, error.value),)
-        return (Decoded(SUBMISSION, {TEXT: text}),)
+        return (NativeMessage(SUBMISSION, {TEXT: text}),)
 
-    def encode(self, messages: Sequence[Decoded]) -> bytes:
+    def encode(self, messages: Sequence[NativeMessage]) -> bytes:
         """Return the JSON text of exactly one message as bytes."""
         [message] = messages
         text = message.fields[TEXT]
@@ -81,14 +81,14 @@ class CanonicalJson:
         return text.encode()
 
 
-def submitted(
+def parse_submission(
     text: str, role: str, own: Party
 ) -> tuple[tuple[Message, ...], tuple[Problem, ...], dict[str, Any]]:
     """Parse a submission into its messages or its problems (never both), and the JSON document.
 
     role: the sender's, "broker" or "investor". A message that omits this party gets `own`.
     """
-    document = _tree(text)
+    document = _parse_json(text)
     if isinstance(document, list) or (isinstance(document, dict) and "messages" not in document):
         alone = Problem(field="/messages", rule=Rule.REQUIRED, text=_NO_MESSAGES)
         return (), (alone,), document if isinstance(document, dict) else {}
@@ -126,7 +126,7 @@ def _no_dates(given: Any, read: Any, *steps: str) -> Iterator[Problem]:
         yield Problem(field=place, value=shortened(given), rule=Rule.MALFORMED, text=NO_DATE, path=path)
 
 
-def pointed(document: dict[str, Any], problem: Problem) -> Problem:
+def add_json_pointer(document: dict[str, Any], problem: Problem) -> Problem:
     """Return the problem with its canonical path translated to a JSON pointer into the submission."""
     steps = [step for step in re.split(r"[./]", problem.path) if step]
     messages = document.get("messages", ())
@@ -146,7 +146,7 @@ def _problems(error: ValidationError, document: Any) -> Iterator[Problem]:
         steps = [*steps[:2], *steps[3:]] if steps[:1] == ["messages"] else steps
         if fault["type"] in ("union_tag_not_found", "union_tag_invalid"):
             steps.append("kind")
-        place, rule, text = fault_of({**fault, "loc": tuple(steps)})
+        place, rule, text = convert_pydantic_error({**fault, "loc": tuple(steps)})
         found = _at(document, place.split("/")) if place else document
         if found is None and rule is not Rule.UNKNOWN_FIELD:  # null counts as missing
             rule, text = Rule.REQUIRED, "missing: give a value"
@@ -181,7 +181,7 @@ def _at(value: Any, steps: Sequence[str]) -> Any:
     return json.dumps(value) if isinstance(value, bool | int | float) else value
 
 
-class _OddError(Exception):
+class _AmbiguousJsonError(Exception):
     """JSON that different parsers may interpret differently."""
 
     def __init__(self, text: str, value: str) -> None:
@@ -189,8 +189,8 @@ class _OddError(Exception):
         self.text, self.value = text, value
 
 
-def _tree(text: str) -> Any:
-    """Parse JSON strictly. Raises JSONDecodeError or _OddError."""
+def _parse_json(text: str) -> Any:
+    """Parse JSON strictly. Raises JSONDecodeError or _AmbiguousJsonError."""
     return json.loads(text, object_pairs_hook=_object, parse_constant=_constant, parse_int=_integer)
 
 
@@ -198,21 +198,21 @@ def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     found: dict[str, Any] = {}
     for name, value in pairs:
         if name in found:
-            raise _OddError("this name occurs twice in one object: give it once", name)
+            raise _AmbiguousJsonError("this name occurs twice in one object: give it once", name)
         found[name] = value
     return found
 
 
 def _constant(name: str) -> str:
-    raise _OddError("not valid JSON: give a number or a text", name)
+    raise _AmbiguousJsonError("not valid JSON: give a number or a text", name)
 
 
 def _integer(digits: str) -> int:
     if len(digits) > DIGITS_MAX:
-        raise _OddError(f"a number of more than {DIGITS_MAX} digits: shorten it", digits)
+        raise _AmbiguousJsonError(f"a number of more than {DIGITS_MAX} digits: shorten it", digits)
     return int(digits)
 
 
-def _undecodable(rule: Rule, text: str, value: str = "") -> Decoded:
+def _undecodable(rule: Rule, text: str, value: str = "") -> NativeMessage:
     problem = Problem(field="", value=shortened(value), rule=rule, text=text)
-    return Decoded(SUBMISSION, {}, (problem,))
+    return NativeMessage(SUBMISSION, {}, (problem,))

@@ -11,10 +11,10 @@ import string
 from functools import lru_cache
 from typing import Final
 
-from adapters.characters import UNSEEN, UNSEEN_MARKS, composed
+from adapters.charsets import INVISIBLE_RANGES, UNSEEN, compose_accents
 
 _FORMULA_CHARACTERS_MAX: Final = 255  # of a text within a formula
-_OUTER: Final = re.compile(rf"^[\s{UNSEEN_MARKS}]+|[\s{UNSEEN_MARKS}]+$")
+_OUTER: Final = re.compile(rf"^[\s{INVISIBLE_RANGES}]+|[\s{INVISIBLE_RANGES}]+$")
 _PLAIN: Final = frozenset(string.ascii_letters + string.digits) - {"m"}  # which ends a colour
 _DRESSED: Final = frozenset("\x1b<>;*`m")
 """One of these stands first or last in a cell with markup."""
@@ -45,25 +45,25 @@ _CHANGED: Final = re.compile(
 )
 
 
-def said_in(cell: str) -> str:
+def normalize_cell(cell: str) -> str:
     """Return a cell's text in half width, without markup, quotes, outer spaces or invisible marks."""
     if cell.isascii():  # as most are
         if cell.isalnum() or (cell and cell[0] in _PLAIN and cell[-1] in _PLAIN):
             return cell
         return _bare(cell.strip())
-    return _said_beyond_ascii(cell)
+    return _normalize_non_ascii(cell)
 
 
 @lru_cache(maxsize=1024)  # the codes of a file are few
-def _said_beyond_ascii(cell: str) -> str:
+def _normalize_non_ascii(cell: str) -> str:
     cell = _OUTER.sub("", cell)
-    return _bare(cell if cell.startswith('="') else composed(cell))
+    return _bare(cell if cell.startswith('="') else compose_accents(cell))
 
 
 def _bare(cell: str) -> str:
     """Return the text that a stripped cell displays."""
     if cell and (cell[0] in _DRESSED or cell[-1] in _DRESSED):
-        cell = _undressed(cell)
+        cell = _strip_markup(cell)
     if cell[:1] == "=" and (as_text := _AS_TEXT.fullmatch(cell)):
         return as_text[1].replace('""', '"')
     if cell[:1] in _MARKS:
@@ -77,7 +77,7 @@ def _bare(cell: str) -> str:
     return cell
 
 
-def _undressed(cell: str) -> str:
+def _strip_markup(cell: str) -> str:
     """Strip bold, colour and spacing markup that encloses the whole text."""
     if len(cell) > _FORMULA_CHARACTERS_MAX:  # such a text goes out as it is, and is read back so
         return cell
@@ -88,9 +88,9 @@ def _undressed(cell: str) -> str:
     return text
 
 
-def kept_as_text(cell: str) -> str:
-    """Escape a cell so that a spreadsheet shows it unchanged and `said_in` reads it back."""
-    if _NUMBER.fullmatch(cell) or (not _CHANGED.fullmatch(cell) and said_in(cell) == cell):
+def escape_cell(cell: str) -> str:
+    """Escape a cell so that a spreadsheet shows it unchanged and `normalize_cell` reads it back."""
+    if _NUMBER.fullmatch(cell) or (not _CHANGED.fullmatch(cell) and normalize_cell(cell) == cell):
         return cell
     if len(cell) > _FORMULA_CHARACTERS_MAX:
         return f"'{cell}" if cell[0] in "=+-@" else cell

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import Final
 
-from adapters.formats.delimited.recognition import REMARKS, plain_name
+from adapters.formats.delimited.dialect import REMARKS, plain_name
 from adapters.formats.delimited.rows import ILLEGIBLE, DelimitedRow
 
 _HEAD: Final = re.compile(r"\s*[+-]?[0-9]{1,3}")
@@ -41,7 +41,7 @@ class FileHeader:
         return [name for name, place in self.places.items() if place in self.pointed] if self.pointed else []
 
 
-def fitted(row: DelimitedRow, header: FileHeader) -> DelimitedRow:
+def fit_row(row: DelimitedRow, header: FileHeader) -> DelimitedRow:
     """Pad or trim a row to the header's width, if only empty cells are certainly missing or extra.
 
     Otherwise return the row unchanged, because a cell may have shifted into another column.

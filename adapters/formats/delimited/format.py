@@ -1,8 +1,8 @@
 """The codec of delimited files: CSV, TSV, Excel workbooks and the like, as described by a layout.
 
-Decoded.fields is flat, {column: text}, for a layout without groups. With `group_by` the rows of one group are
-one message: {"@line": …, each column of group_by and shared: text, "rows": [{"@line": …, column: text, …},
-…]}. "@line" is the physical line where the row starts.
+NativeMessage.fields is flat, {column: text}, for a layout without groups. With `group_by` the rows of one
+group are one message: {"@line": …, each column of group_by and shared: text, "rows": [{"@line": …, column:
+text, …}, …]}. "@line" is the physical line where the row starts.
 
 A bad row invalidates only its own group. If its group cannot be determined, the whole file is rejected,
 because any group might be missing that row.
@@ -14,37 +14,42 @@ from dataclasses import dataclass, field
 from typing import BinaryIO, Final
 
 from adapters.bounded_problem import build_problem
-from adapters.format import Decoded, Fields
-from adapters.formats.delimited.agreement import agreed, disagreeing, same
-from adapters.formats.delimited.cells import kept_as_text, said_in
+from adapters.format import Fields, NativeMessage
+from adapters.formats.delimited.ambiguous_numbers import find_ambiguous, find_rounded, to_decimal_comma
+from adapters.formats.delimited.cell_errors import (
+    find_cell_errors,
+    is_error,
+    may_show_errors,
+    report_cell_error,
+)
+from adapters.formats.delimited.cells import escape_cell, normalize_cell
 from adapters.formats.delimited.columns import FileHeader
-from adapters.formats.delimited.errors import error_at, errors_in, is_error, may_show_errors
-from adapters.formats.delimited.figures import ambiguous, rounded, with_comma
-from adapters.formats.delimited.header import read_header
-from adapters.formats.delimited.layout import LINE, ROWS, DelimitedLayout
-from adapters.formats.delimited.other_files import refuse_other_files
-from adapters.formats.delimited.recognition import (
+from adapters.formats.delimited.dialect import (
     REMARKS,
     SAMPLE_BYTES,
-    in_utf_32,
+    detect_dialect,
+    detect_utf_32,
     plain_name,
-    recognised,
-    without_wrong_mark,
+    strip_wrong_bom,
 )
+from adapters.formats.delimited.header import read_header
+from adapters.formats.delimited.layout import LINE, ROWS, DelimitedLayout
 from adapters.formats.delimited.rows import (
     ILLEGIBLE,
     WHOLE_FILE,
     WHOLE_ROW,
     DelimitedRow,
-    FileRefusedError,
+    FileRejectedError,
     SheetRow,
-    legible,
     read_rows,
+    replace_illegible,
 )
-from adapters.formats.delimited.sections import rows_of_section, surveyed
-from adapters.formats.delimited.workbook import is_workbook, rows_of_workbook
-from adapters.mapping.typed import plain_number
-from adapters.sections import Section, Survey
+from adapters.formats.delimited.sections import read_section_rows, survey_file
+from adapters.formats.delimited.shared_values import build_value_key, find_shared_value, report_conflicts
+from adapters.formats.delimited.workbook import is_workbook, read_workbook_rows
+from adapters.formats.delimited.wrong_file_types import reject_wrong_file_type
+from adapters.mapping.human_input import normalize_number
+from adapters.sections import FileSection, FileSurvey
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
 
 _NUL: Final = "\0"
@@ -65,68 +70,68 @@ _JIS_TWINS: Final = str.maketrans(
 )
 
 
-class Delimited:
+class DelimitedFormat:
     """The codec of CSV, TSV or Excel files of one layout."""
 
     def __init__(self, layout: DelimitedLayout) -> None:
         self._layout = layout
 
-    def decode(self, raw: bytes) -> tuple[Decoded, ...]:
+    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode a message per row or group of rows; a rejected file gives one without fields."""
         try:
             return tuple(self._messages_below(*self._listed(raw)))
-        except FileRefusedError as refused:
-            return (Decoded(self._layout.name, {}, _capped(refused.problems)),)
+        except FileRejectedError as refused:
+            return (NativeMessage(self._layout.name, {}, _capped(refused.problems)),)
 
-    def survey(self, file: BinaryIO) -> Survey:
+    def survey(self, file: BinaryIO) -> FileSurvey:
         """Find where a large file can be cut into sections. Workbooks are compressed and not cut."""
         head = file.read(SAMPLE_BYTES)
         depends = self._layout.told_by_meaning or bool(self._layout.told_by_sign)
-        is_whole = depends or is_workbook(head) or bool(in_utf_32(head))
-        return Survey() if is_whole else surveyed(file, self._layout)
+        is_whole = depends or is_workbook(head) or bool(detect_utf_32(head))
+        return FileSurvey() if is_whole else survey_file(file, self._layout)
 
-    def decode_section(self, section: Section, raw: bytes) -> tuple[Decoded, ...]:
+    def decode_section(self, section: FileSection, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode the messages in one section of a large file. See SectionedFormat."""
         try:
-            return tuple(self._messages_below(*rows_of_section(section, raw, self._layout)))
-        except FileRefusedError as refused:
-            return (Decoded(self._layout.name, {}, _capped(refused.problems)),)
+            return tuple(self._messages_below(*read_section_rows(section, raw, self._layout)))
+        except FileRejectedError as refused:
+            return (NativeMessage(self._layout.name, {}, _capped(refused.problems)),)
 
-    def encode(self, messages: Sequence[Decoded]) -> bytes:
+    def encode(self, messages: Sequence[NativeMessage]) -> bytes:
         """Encode messages as a file with a line per row, in the layout's column order.
 
         Absent columns are empty. A character that the encoding lacks becomes "〓"; `losses` reports each.
         """
-        return written(messages, self._layout)
+        return encode_rows(messages, self._layout)
 
-    def joined(self, files: Sequence[bytes]) -> bytes:
+    def merge(self, files: Sequence[bytes]) -> bytes:
         """Concatenate encoded files into one with a single header. See JoiningFormat."""
         header = self.encode(())
         return header + b"".join(file.removeprefix(header) for file in files)
 
-    def losses(self, messages: Sequence[Decoded]) -> list[Problem]:
+    def losses(self, messages: Sequence[NativeMessage]) -> list[Problem]:
         """Return a problem, with its output line, for each cell that `encode` cannot write in full."""
-        return losses_of(messages, self._layout)
+        return list_losses(messages, self._layout)
 
     def _listed(self, raw: bytes) -> tuple[FileHeader, list[DelimitedRow]]:
-        """Read the header and the trade rows. Raises FileRefusedError."""
+        """Read the header and the trade rows. Raises FileRejectedError."""
         if is_workbook(raw):
-            return read_header(rows_of_workbook(raw, self._layout), self._layout)
-        if encoding := in_utf_32(raw):
+            return read_header(read_workbook_rows(raw, self._layout), self._layout)
+        if encoding := detect_utf_32(raw):
             raw = codecs.BOM_UTF8 + raw.decode(encoding, "replace").removeprefix(_BYTE_ORDER_MARK).encode()
-        refuse_other_files(raw)
-        raw = without_wrong_mark(raw)
-        reading = recognised(raw, self._layout)
+        reject_wrong_file_type(raw)
+        raw = strip_wrong_bom(raw)
+        reading = detect_dialect(raw, self._layout)
         rows = read_rows(raw, self._layout, reading)
         has_commas, is_foreign = reading.has_commas(raw, self._layout), reading.is_foreign(self._layout)
         return read_header(rows, self._layout, has_commas=has_commas, is_foreign=is_foreign)
 
-    def _messages_below(self, header: FileHeader, body: Iterable[DelimitedRow]) -> Iterator[Decoded]:
-        readings = [_reading(row, header, self._layout) for row in body]
+    def _messages_below(self, header: FileHeader, body: Iterable[DelimitedRow]) -> Iterator[NativeMessage]:
+        readings = [_parse_row(row, header, self._layout) for row in body]
         if not self._layout.group_by:
             return (
                 _stray([reading], self._layout)
-                or Decoded(self._layout.name, reading.fields, _capped(reading.problems), reading.line)
+                or NativeMessage(self._layout.name, reading.fields, _capped(reading.problems), reading.line)
                 for reading in readings
             )
         groups = _grouped(readings, header, self._layout)
@@ -134,7 +139,7 @@ class Delimited:
 
 
 @dataclass(slots=True)
-class _Reading:
+class _ParsedRow:
     """One row as fields. `sound` is true if its cells are certainly under the right columns.
 
     may_show_errors: whether to check its cells for spreadsheet errors.
@@ -147,16 +152,16 @@ class _Reading:
     may_show_errors: bool = False
 
 
-def _reading(row: DelimitedRow, header: FileHeader, layout: DelimitedLayout) -> _Reading:
+def _parse_row(row: DelimitedRow, header: FileHeader, layout: DelimitedLayout) -> _ParsedRow:
     cells, fields = row.cells, Fields({LINE: str(row.line)})
-    reading = _Reading(row.line, fields, row.problem is None and len(cells) == header.width)
+    reading = _ParsedRow(row.line, fields, row.problem is None and len(cells) == header.width)
     if row.problem is not None:
         reading.problems.append(row.problem)
     elif not reading.sound:
         reading.problems.append(_wrong_width(row, header))
     cells = [*cells, *[""] * (header.width - len(cells))]
     for column, place in header.places.items():
-        fields[column] = said_in(cells[place])
+        fields[column] = normalize_cell(cells[place])
     for column in header.pointed_columns:
         fields[column] = _text(fields, column).removesuffix(".0")
     for column, texts in layout.alike.items():
@@ -166,18 +171,18 @@ def _reading(row: DelimitedRow, header: FileHeader, layout: DelimitedLayout) -> 
     return reading
 
 
-def _check_cells(reading: _Reading, row: DelimitedRow, header: FileHeader, layout: DelimitedLayout) -> None:
+def _check_cells(reading: _ParsedRow, row: DelimitedRow, header: FileHeader, layout: DelimitedLayout) -> None:
     """Add a problem for each unreliable cell of a row."""
     text = "".join(row.cells)
     if not text.isprintable() and ILLEGIBLE.search(text):
         _make_legible(reading)
     if "E+" in text or "e+" in text:
-        reading.problems += rounded(row, header)
+        reading.problems += find_rounded(row, header)
     if may_show_errors(text):
         reading.may_show_errors = True
-        reading.problems += errors_in(row, header, layout.shared)
+        reading.problems += find_cell_errors(row, header, layout.shared)
     if header.commas:
-        reading.problems += ambiguous(row, header, (*layout.group_by, *layout.decimal_comma))
+        reading.problems += find_ambiguous(row, header, (*layout.group_by, *layout.decimal_comma))
     if isinstance(row, SheetRow) and row.doubts:
         reading.problems += _doubts(row, header, layout)
 
@@ -216,18 +221,18 @@ def _wrong_width(row: DelimitedRow, header: FileHeader) -> Problem:
     return build_problem(field=WHOLE_ROW, rule=Rule.STRUCTURE, text=text, line=row.line)
 
 
-def _make_legible(reading: _Reading) -> None:
+def _make_legible(reading: _ParsedRow) -> None:
     """Put a replacement for each character that cannot be read, with a problem for each such cell."""
     for column in reading.fields:
         cell = _text(reading.fields, column)
         if not ILLEGIBLE.search(cell):
             continue
-        reading.fields[column] = legible(cell)
+        reading.fields[column] = replace_illegible(cell)
         cause = "a NUL byte" if _NUL in cell else "bytes that are not in the file's character set"
         reading.problems.append(
             build_problem(
                 field=column,
-                value=shortened(legible(cell)),
+                value=shortened(replace_illegible(cell)),
                 rule=Rule.UNDECODABLE,
                 text=f"The cell holds {cause}; write it again in the agreed encoding.",
                 line=reading.line,
@@ -236,13 +241,13 @@ def _make_legible(reading: _Reading) -> None:
 
 
 def _grouped(
-    readings: list[_Reading], header: FileHeader, layout: DelimitedLayout
-) -> Iterable[list[_Reading]]:
-    """Group rows by key, in order of appearance. Raises FileRefusedError if a row fits no group."""
+    readings: list[_ParsedRow], header: FileHeader, layout: DelimitedLayout
+) -> Iterable[list[_ParsedRow]]:
+    """Group rows by key, in order of appearance. Raises FileRejectedError if a row fits no group."""
     sound_keys = {_key(reading, layout) for reading in readings if reading.sound}
     # With the key in front of all else, no cell lost or added behind it can have moved it.
     key_leads = {header.places[column] for column in layout.group_by} == set(range(len(layout.group_by)))
-    groups: dict[tuple[str, ...], list[_Reading]] = {}
+    groups: dict[tuple[str, ...], list[_ParsedRow]] = {}
     is_any_lost = False
     for reading in readings:
         key = _key(reading, layout)
@@ -253,16 +258,16 @@ def _grouped(
             is_any_lost = True
             reading.problems.append(_no_place(reading, layout))
     if is_any_lost:
-        raise FileRefusedError(*(problem for reading in readings for problem in reading.problems))
+        raise FileRejectedError(*(problem for reading in readings for problem in reading.problems))
     return groups.values()
 
 
-def _key(reading: _Reading, layout: DelimitedLayout) -> tuple[str, ...]:
+def _key(reading: _ParsedRow, layout: DelimitedLayout) -> tuple[str, ...]:
     said = tuple(_text(reading.fields, column) for column in layout.group_by)
     if layout.told_by_meaning:
-        said = tuple(map(same, said))
+        said = tuple(map(build_value_key, said))
     if layout.told_by_sign:
-        is_sale = plain_number(_text(reading.fields, layout.told_by_sign)).startswith("-")
+        is_sale = normalize_number(_text(reading.fields, layout.told_by_sign)).startswith("-")
         return (*said, "sale" if is_sale else "purchase")
     return said
 
@@ -273,13 +278,13 @@ def _text(fields: Fields, column: str) -> str:
     return value
 
 
-def _is_whole(key: tuple[str, ...], reading: _Reading, layout: DelimitedLayout) -> bool:
+def _is_whole(key: tuple[str, ...], reading: _ParsedRow, layout: DelimitedLayout) -> bool:
     unknown = {problem.field for problem in reading.problems if problem.rule in _HIDING}
     is_named = layout.told_by_meaning or all(cell.strip() for cell in key)
     return is_named and unknown.isdisjoint(layout.group_by)
 
 
-def _no_place(reading: _Reading, layout: DelimitedLayout) -> Problem:
+def _no_place(reading: _ParsedRow, layout: DelimitedLayout) -> Problem:
     blank = next((column for column in layout.group_by if not _text(reading.fields, column).strip()), None)
     consequence = (
         "so any message in this file may be incomplete and none was used; correct the row and send all again."
@@ -291,7 +296,7 @@ def _no_place(reading: _Reading, layout: DelimitedLayout) -> Problem:
     return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text, line=reading.line)
 
 
-def _stray(group: list[_Reading], layout: DelimitedLayout) -> Decoded | None:
+def _stray(group: list[_ParsedRow], layout: DelimitedLayout) -> NativeMessage | None:
     """Reject a line with one filled cell: it may be a note, or a trade that was cut off."""
     needed = layout.must_have if layout.header else ()
     if len(group) > 1 or len(needed) < _NEEDED_MIN:
@@ -304,10 +309,10 @@ def _stray(group: list[_Reading], layout: DelimitedLayout) -> Decoded | None:
     column = next(iter(filled), WHOLE_ROW)
     value = shortened(_text(fields, column))
     problem = build_problem(field=column, value=value, rule=Rule.STRUCTURE, text=text, line=group[0].line)
-    return Decoded(layout.name, {}, (problem,), group[0].line)
+    return NativeMessage(layout.name, {}, (problem,), group[0].line)
 
 
-def _group_message(group: list[_Reading], layout: DelimitedLayout) -> Decoded:
+def _group_message(group: list[_ParsedRow], layout: DelimitedLayout) -> NativeMessage:
     first = group[0]
     problems = [*(problem for reading in group for problem in reading.problems), *_unshared(group, layout)]
     fields: Fields = {LINE: str(first.line)}
@@ -316,10 +321,10 @@ def _group_message(group: list[_Reading], layout: DelimitedLayout) -> Decoded:
             fields[column] = first.fields[column]
     fields[ROWS] = [reading.fields for reading in _of_funds(group, layout)]
     problems.sort(key=lambda problem: problem.line or 0)
-    return Decoded(layout.name, fields, _capped(problems), first.line)
+    return NativeMessage(layout.name, fields, _capped(problems), first.line)
 
 
-def _of_funds(group: list[_Reading], layout: DelimitedLayout) -> list[_Reading]:
+def _of_funds(group: list[_ParsedRow], layout: DelimitedLayout) -> list[_ParsedRow]:
     """Return a group's allocation rows, without a first row that has only shared values."""
     shared = {LINE, *layout.group_by, *layout.shared}
     if len(group) == 1 or not layout.continued_by:
@@ -329,7 +334,7 @@ def _of_funds(group: list[_Reading], layout: DelimitedLayout) -> list[_Reading]:
     return others if is_head and first.sound else group
 
 
-def _unshared(group: list[_Reading], layout: DelimitedLayout) -> Iterator[Problem]:
+def _unshared(group: list[_ParsedRow], layout: DelimitedLayout) -> Iterator[Problem]:
     """Give a group's rows one text in each shared column, and yield a problem for each conflict."""
     sound = [reading for reading in group if reading.sound]
     if not sound:
@@ -343,12 +348,12 @@ def _unshared(group: list[_Reading], layout: DelimitedLayout) -> Iterator[Proble
                 break
         else:
             if may_show_errors and is_error(_text(first, column)) and plain_name(column) not in REMARKS:
-                yield error_at(column, _text(first, column), sound[0].line)
+                yield report_cell_error(column, _text(first, column), sound[0].line)
             continue
         cells = [(reading.line, _text(reading.fields, column)) for reading in sound]
-        text = agreed(cells)
+        text = find_shared_value(cells)
         if text is None:
-            yield from disagreeing(column, cells)
+            yield from report_conflicts(column, cells)
         else:
             for reading in sound:
                 reading.fields[column] = text
@@ -362,28 +367,28 @@ def _capped(problems: Sequence[Problem]) -> tuple[Problem, ...]:
     return (*kept, build_problem(field=WHOLE_FILE, rule=problems[len(kept)].rule, text=text))
 
 
-def written(messages: Sequence[Decoded], layout: DelimitedLayout) -> bytes:
+def encode_rows(messages: Sequence[NativeMessage], layout: DelimitedLayout) -> bytes:
     """Encode messages as the bytes of a delimited file. Asserts that every cell is text."""
     rows = [[*layout.columns]] if layout.header else []
-    rows += [[_kept(cell, layout) for cell in cells] for _, cells in _rows(messages, layout)]
-    text = "".join(_line([_sayable(cell, layout) for cell in cells], layout) for cells in rows)
+    rows += [[_escape(cell, layout) for cell in cells] for _, cells in _rows(messages, layout)]
+    text = "".join(_line([_make_encodable(cell, layout) for cell in cells], layout) for cells in rows)
     if layout.encoding == "utf-8" and text.startswith(_BYTE_ORDER_MARK):
         text = _BYTE_ORDER_MARK + text  # a reader drops the first one, and the text is to keep its own
     return text.encode(layout.encoding)
 
 
-def losses_of(messages: Sequence[Decoded], layout: DelimitedLayout) -> list[Problem]:
+def list_losses(messages: Sequence[NativeMessage], layout: DelimitedLayout) -> list[Problem]:
     """Return a problem for each outgoing cell that loses characters and each field without a column."""
     problems: list[Problem] = []
     line = 2 if layout.header else 1
     for fields, cells in _rows(messages, layout):
         problems += _without_column(fields, line, layout)
         problems += _not_held(cells, line, layout)
-        line += _line_count([_sayable(cell, layout) for cell in cells])
+        line += _line_count([_make_encodable(cell, layout) for cell in cells])
     return problems
 
 
-def _rows(messages: Sequence[Decoded], layout: DelimitedLayout) -> Iterator[tuple[Fields, list[str]]]:
+def _rows(messages: Sequence[NativeMessage], layout: DelimitedLayout) -> Iterator[tuple[Fields, list[str]]]:
     """Yield each outgoing row's fields, those of its message included, and its ordered cells."""
     for message in messages:
         common = {name: value for name, value in message.fields.items() if name != ROWS}
@@ -392,7 +397,7 @@ def _rows(messages: Sequence[Decoded], layout: DelimitedLayout) -> Iterator[tupl
         for row in rows:
             fields = common | row
             cells = {column: _cell(fields, column) for column in layout.columns}
-            cells |= {column: with_comma(cells[column]) for column in layout.decimal_comma}
+            cells |= {column: to_decimal_comma(cells[column]) for column in layout.decimal_comma}
             yield fields, list(cells.values())
 
 
@@ -406,7 +411,7 @@ def _without_column(fields: Fields, line: int, layout: DelimitedLayout) -> Itera
     for name, value in fields.items():
         if name != LINE and name not in layout.columns and value:
             text = "The layout has no such column, so the value was left out."
-            said = shortened(legible(value)) if isinstance(value, str) else ""
+            said = shortened(replace_illegible(value)) if isinstance(value, str) else ""
             yield build_problem(
                 field=shortened(name), value=said, rule=Rule.UNSUPPORTED, text=text, line=line
             )
@@ -416,7 +421,7 @@ def _not_held(cells: list[str], line: int, layout: DelimitedLayout) -> Iterator[
     for column, cell in zip(layout.columns, cells, strict=True):
         if _lost(cell, layout):
             text = f"Characters that a file in {layout.encoding} cannot hold here were written as {GETA}."
-            said = shortened(legible(cell))
+            said = shortened(replace_illegible(cell))
             yield build_problem(field=column, value=said, rule=Rule.UNSUPPORTED, text=text, line=line)
 
 
@@ -436,28 +441,28 @@ def _quoted(cell: str, layout: DelimitedLayout) -> str:
     return cell
 
 
-def _kept(cell: str, layout: DelimitedLayout) -> str:
-    return kept_as_text(cell) if layout.spreadsheet else cell
+def _escape(cell: str, layout: DelimitedLayout) -> str:
+    return escape_cell(cell) if layout.spreadsheet else cell
 
 
-def _sayable(cell: str, layout: DelimitedLayout) -> str:
+def _make_encodable(cell: str, layout: DelimitedLayout) -> str:
     cell = _twinned(cell, layout)
     if not _lost(cell, layout):
         return cell
-    return "".join(GETA if _is_unsayable(letter, layout) else letter for letter in cell)
+    return "".join(GETA if _is_unencodable(letter, layout) else letter for letter in cell)
 
 
 def _lost(cell: str, layout: DelimitedLayout) -> bool:
     if cell.isascii() and layout.quote:
         return "\0" in cell
-    return any(_is_unsayable(letter, layout) for letter in _twinned(cell, layout))
+    return any(_is_unencodable(letter, layout) for letter in _twinned(cell, layout))
 
 
 def _twinned(cell: str, layout: DelimitedLayout) -> str:
     return cell.translate(_JIS_TWINS) if layout.encoding == "cp932" else cell
 
 
-def _is_unsayable(letter: str, layout: DelimitedLayout) -> bool:
+def _is_unencodable(letter: str, layout: DelimitedLayout) -> bool:
     if letter == "\0" or (not layout.quote and letter in (layout.delimiter, "\r", "\n")):
         return True
     try:

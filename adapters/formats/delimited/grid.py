@@ -7,19 +7,18 @@ from itertools import islice
 from typing import Final
 
 from adapters.bounded_problem import build_problem
-from adapters.formats.delimited.cells import said_in
+from adapters.formats.delimited.cells import normalize_cell
+from adapters.formats.delimited.dialect import DELIMITERS, HEADER_ROWS_MAX, plain_name, strip_wrong_bom
 from adapters.formats.delimited.grid_cells import COLUMNS_MAX, EMPTY, Grid, GridCell, GridRow
 from adapters.formats.delimited.layout import DelimitedLayout, DelimitedLimits
-from adapters.formats.delimited.other_files import refuse_other_files
-from adapters.formats.delimited.recognition import DELIMITERS, HEADER_ROWS_MAX, plain_name, without_wrong_mark
 from adapters.formats.delimited.rows import (
     SPLIT,
     WHOLE_FILE,
-    FileRefusedError,
+    FileRejectedError,
     check_size,
-    lines_in,
-    scan,
-    too_large,
+    report_too_large,
+    scan_rows,
+    split_lines,
 )
 from adapters.formats.delimited.unknown_text import (
     DECLARED_DELIMITER,
@@ -29,12 +28,13 @@ from adapters.formats.delimited.unknown_text import (
 )
 from adapters.formats.delimited.workbook import (
     CELLS_MAX,
-    hidden_sheet,
     is_workbook,
     open_workbook,
-    several_sheets,
+    report_hidden_sheet,
+    report_several_sheets,
 )
-from adapters.formats.delimited.workbook_file import Sheet, WorkbookFile
+from adapters.formats.delimited.workbook_file import WorkbookFile, Worksheet
+from adapters.formats.delimited.wrong_file_types import reject_wrong_file_type
 from canonical.problems import Rule
 
 __all__ = ["Grid", "GridCell", "GridRow", "read_grid", "read_sheet"]
@@ -64,7 +64,7 @@ def read_grid(raw: bytes, *, bytes_max: int, rows_max: int) -> Grid:
     """Return every non-empty row of a text file, or of a workbook's sheet with the trades.
 
     rows_max: rows beside one header row. Cells keep their column's position, unless a stray cell far to the
-    right makes the grid wider than 200: then the empty columns are dropped. Raises FileRefusedError.
+    right makes the grid wider than 200: then the empty columns are dropped. Raises FileRejectedError.
     """
     limits = DelimitedLimits(bytes_max=bytes_max, rows_max=rows_max, columns_max=_RAW_COLUMNS_MAX)
     layout = DelimitedLayout(name="grid", columns=_TRADE_COLUMNS, required=_TRADE_COLUMNS, limits=limits)
@@ -73,38 +73,40 @@ def read_grid(raw: bytes, *, bytes_max: int, rows_max: int) -> Grid:
 
 def _read_text(raw: bytes, layout: DelimitedLayout) -> Grid:
     check_size(raw, layout.limits.bytes_max)
-    refuse_other_files(raw)
-    text = _decode(without_wrong_mark(raw))
+    reject_wrong_file_type(raw)
+    text = _decode(strip_wrong_bom(raw))
     delimiter = find_delimiter(text) or _find_commonest_delimiter(text)
     if declared := DECLARED_DELIMITER.match(text):
         text = text[declared.end() :]
     rows: list[GridRow] = []
-    for row in scan(normalize_quotes(text, delimiter), layout.model_copy(update={"delimiter": delimiter})):
+    for row in scan_rows(
+        normalize_quotes(text, delimiter), layout.model_copy(update={"delimiter": delimiter})
+    ):
         if row.problem is not None:
-            raise FileRefusedError(row.problem)
+            raise FileRejectedError(row.problem)
         if len(rows) > layout.limits.rows_max:
-            raise FileRefusedError(too_large(f"more than {layout.limits.rows_max:,} rows", SPLIT))
-        cells = tuple(GridCell(said) if said else EMPTY for said in map(said_in, row.cells))
+            raise FileRejectedError(report_too_large(f"more than {layout.limits.rows_max:,} rows", SPLIT))
+        cells = tuple(GridCell(said) if said else EMPTY for said in map(normalize_cell, row.cells))
         rows.append(GridRow(row.line, cells))
     return Grid(_pad(rows), delimiter=delimiter)
 
 
 def _decode(raw: bytes) -> str:
-    """Decode a text file. Raises FileRefusedError if a character is lost."""
+    """Decode a text file. Raises FileRejectedError if a character is lost."""
     encoding, text = decode_text(raw)
     if not encoding.startswith("utf") and _WESTERN.sub(b"", raw).isascii():
         text = raw.decode("cp1252")
     text = text.rstrip("\0\x1a")
     if lost := _UNDECODED.search(text):
-        line = sum(1 for _ in lines_in(text[: lost.end()]))
+        line = sum(1 for _ in split_lines(text[: lost.end()]))
         said = "The file holds bytes that are not in its character set; save it as CSV UTF-8 or as .xlsx."
-        raise FileRefusedError(build_problem(field=WHOLE_FILE, rule=Rule.UNDECODABLE, text=said, line=line))
+        raise FileRejectedError(build_problem(field=WHOLE_FILE, rule=Rule.UNDECODABLE, text=said, line=line))
     return text
 
 
 def _find_commonest_delimiter(text: str) -> str:
     """Choose the delimiter of a table that is too short or ragged to have a usual width."""
-    top = "".join(islice(lines_in(text), 2 * HEADER_ROWS_MAX))
+    top = "".join(islice(split_lines(text), 2 * HEADER_ROWS_MAX))
     return max(DELIMITERS, key=top.count)
 
 
@@ -112,7 +114,7 @@ def _find_commonest_delimiter(text: str) -> str:
 class _SheetPreview:
     """The first rows of a sheet, summarised. names: how many columns of a trade one row names."""
 
-    sheet: Sheet
+    sheet: Worksheet
     has_trades: bool
     names: int
     cells: int
@@ -124,9 +126,9 @@ def _read_workbook(raw: bytes, layout: DelimitedLayout) -> Grid:
         visible = [one for one in previews if one.cells and not one.sheet.is_hidden]
         with_trades = [one.sheet.name for one in visible if one.has_trades]
         if len(with_trades) > 1:
-            raise FileRefusedError(several_sheets(with_trades))
+            raise FileRejectedError(report_several_sheets(with_trades))
         if not with_trades and (hidden := next((one for one in previews if one.has_trades), None)):
-            raise FileRefusedError(hidden_sheet(hidden.sheet.name))
+            raise FileRejectedError(report_hidden_sheet(hidden.sheet.name))
         if not visible:
             return Grid(())
         chosen = max(visible, key=lambda one: (one.has_trades, one.names, one.cells))
@@ -134,8 +136,11 @@ def _read_workbook(raw: bytes, layout: DelimitedLayout) -> Grid:
         return Grid(read_sheet(book, chosen.sheet, layout), sheet=chosen.sheet.name, other_sheets=others)
 
 
-def read_sheet(book: WorkbookFile, sheet: Sheet, layout: DelimitedLayout) -> tuple[GridRow, ...]:
-    """Return the rows of one sheet, all of one width, within the layout's limits. Raises FileRefusedError."""
+def read_sheet(book: WorkbookFile, sheet: Worksheet, layout: DelimitedLayout) -> tuple[GridRow, ...]:
+    """Return the rows of one sheet, all of one width, within the layout's limits.
+
+    Raises FileRejectedError.
+    """
     from adapters.formats.delimited.workbook_grid import GridSheetReader  # noqa: PLC0415 - slow to import
 
     reader = GridSheetReader(book, sheet, layout, CELLS_MAX)
@@ -145,7 +150,7 @@ def read_sheet(book: WorkbookFile, sheet: Sheet, layout: DelimitedLayout) -> tup
     return _pad(reader.build_rows())
 
 
-def _preview(book: WorkbookFile, sheet: Sheet, layout: DelimitedLayout) -> _SheetPreview:
+def _preview(book: WorkbookFile, sheet: Worksheet, layout: DelimitedLayout) -> _SheetPreview:
     """Read the first rows of a sheet. The row limit does not apply: it may be a long list of securities."""
     from adapters.formats.delimited.workbook_sheet import SheetReader  # noqa: PLC0415 - slow to import
 
@@ -168,8 +173,8 @@ def _pad(rows: Sequence[GridRow]) -> tuple[GridRow, ...]:
     """Give all rows one width, and drop those without text."""
     filled = sorted({at for row in rows for at, cell in enumerate(row.cells) if cell.text})
     if len(filled) > COLUMNS_MAX:
-        raise FileRefusedError(
-            too_large(f"more than {COLUMNS_MAX} columns", "delete those that are not needed")
+        raise FileRejectedError(
+            report_too_large(f"more than {COLUMNS_MAX} columns", "delete those that are not needed")
         )
     places = range(filled[-1] + 1) if filled and filled[-1] < COLUMNS_MAX else filled
     return tuple(

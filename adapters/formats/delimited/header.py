@@ -5,27 +5,27 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from adapters.bounded_problem import build_problem
-from adapters.formats.delimited.columns import FileHeader, fitted
-from adapters.formats.delimited.figures import DecimalCommas, with_points
-from adapters.formats.delimited.layout import DelimitedLayout
-from adapters.formats.delimited.recognition import (
+from adapters.formats.delimited.ambiguous_numbers import DecimalCommaDetector, normalize_decimals
+from adapters.formats.delimited.columns import FileHeader, fit_row
+from adapters.formats.delimited.dialect import (
     HEADER_ROWS_MAX,
     REMARKS,
-    column_of,
-    known_names,
-    plain_columns,
+    find_known_columns,
+    index_columns,
+    match_column,
     plain_name,
 )
+from adapters.formats.delimited.fill_down import RowFiller
+from adapters.formats.delimited.layout import DelimitedLayout
+from adapters.formats.delimited.non_trade_rows import ControlTotals, check_title_rows, is_non_trade_row
 from adapters.formats.delimited.rows import (
     ILLEGIBLE,
     WHOLE_FILE,
     DelimitedRow,
-    FileRefusedError,
+    FileRejectedError,
     SheetRow,
-    legible,
+    replace_illegible,
 )
-from adapters.formats.delimited.rows_above import RowsAbove
-from adapters.formats.delimited.rows_of_no_trade import Claims, check_above, says_nothing
 from canonical.problems import Problem, Rule, shortened
 
 NAMES_CHARACTERS_MAX = 200
@@ -48,31 +48,31 @@ def read_header(
     has_commas: bool = True,
     is_foreign: bool = False,
 ) -> tuple[FileHeader, list[DelimitedRow]]:
-    """Return a file's header and the trade rows below it. Raises FileRefusedError for a bad header.
+    """Return a file's header and the trade rows below it. Raises FileRejectedError for a bad header.
 
-    has_commas: whether any cell can contain a comma. is_foreign: see DecimalCommas.
+    has_commas: whether any cell can contain a comma. is_foreign: see DecimalCommaDetector.
     """
     if not rows:
-        raise FileRefusedError(_empty("The file is empty; if you have nothing to send, send no file."))
+        raise FileRejectedError(_empty("The file is empty; if you have nothing to send, send no file."))
     if not layout.header:
-        header = without_header(layout)
-        above = RowsAbove(header, layout)
-        completed = [above.complete(with_points(row, header, layout)) for row in rows]
+        header = build_default_header(layout)
+        above = RowFiller(header, layout)
+        completed = [above.complete(normalize_decimals(row, header, layout)) for row in rows]
         body = _trades_in(completed, header, layout)
     else:
-        at = place_of_header(rows, layout)
-        names, header = named_in(rows[at], layout)
-        above = RowsAbove(header, layout)
-        below = [above.complete(with_points(row, header, layout)) for row in rows[at + 1 :]]
+        at = find_header_row(rows, layout)
+        names, header = parse_header_row(rows[at], layout)
+        above = RowFiller(header, layout)
+        below = [above.complete(normalize_decimals(row, header, layout)) for row in rows[at + 1 :]]
         body = _trades_in(below, header, layout)
         check_header(rows[at], names, layout, lambda place: _is_filled(body, place, names))
-        check_above(rows[:at], header, body)
+        check_title_rows(rows[:at], header, body)
     if not body:
-        raise FileRefusedError(no_rows())
-    pointed = pointed_in(body[0], header) if layout.header else ()
+        raise FileRejectedError(report_no_rows())
+    pointed = find_float_columns(body[0], header) if layout.header else ()
     for row in body if pointed else ():
-        pointed = still_pointed(row, pointed)
-    commas = DecimalCommas(header, layout, is_foreign=is_foreign)
+        pointed = keep_float_columns(row, pointed)
+    commas = DecimalCommaDetector(header, layout, is_foreign=is_foreign)
     for row in body if has_commas else ():
         commas.note(row)
     return replace(header, pointed=pointed, commas=commas.cause), body
@@ -82,28 +82,28 @@ def _trades_in(
     rows: Sequence[DelimitedRow], header: FileHeader, layout: DelimitedLayout
 ) -> list[DelimitedRow]:
     """Return only the trade rows, after checking the totals and counts in the other rows."""
-    width, claims, body = header.width, Claims(), list[DelimitedRow]()
+    width, claims, body = header.width, ControlTotals(), list[DelimitedRow]()
     for row in rows:
-        if says_nothing(row, header):
+        if is_non_trade_row(row, header):
             claims.note(row)
         else:
-            body.append(row if len(row.cells) == width else fitted(row, header))
+            body.append(row if len(row.cells) == width else fit_row(row, header))
     if claims or layout.counted:
         claims.check(rows, header, layout)
     return body
 
 
-def without_header(layout: DelimitedLayout) -> FileHeader:
+def build_default_header(layout: DelimitedLayout) -> FileHeader:
     """Build the column positions of a file without a header row from its layout."""
     places = {column: place for place, column in enumerate(layout.columns)}
     return FileHeader(places, len(layout.columns), len(layout.columns), is_counted=layout.counted)
 
 
-def named_in(first: DelimitedRow, layout: DelimitedLayout) -> tuple[list[str], FileHeader]:
+def parse_header_row(first: DelimitedRow, layout: DelimitedLayout) -> tuple[list[str], FileHeader]:
     """Return the column names in a header row, and the positions of the known ones."""
     width = max((place for place, cell in enumerate(first.cells, start=1) if cell.strip()), default=0)
-    known = plain_columns(layout.columns)
-    names = [column_of(cell, layout.columns, known) or cell.strip() for cell in first.cells[:width]]
+    known = index_columns(layout.columns)
+    names = [match_column(cell, layout.columns, known) or cell.strip() for cell in first.cells[:width]]
     places = {name: names.index(name) for name in names if name in layout.columns}
     needed = tuple(places[name] for name in layout.must_have if name in places)
     shared = {*layout.group_by, *layout.shared}
@@ -116,40 +116,42 @@ def named_in(first: DelimitedRow, layout: DelimitedLayout) -> tuple[list[str], F
 def check_header(
     first: DelimitedRow, names: list[str], layout: DelimitedLayout, is_filled: Callable[[int], bool]
 ) -> None:
-    """Raise FileRefusedError for a bad header. is_filled: whether a column index holds any data."""
-    empty = {place for place in strange_in(names, layout) if not is_filled(place)}
+    """Raise FileRejectedError for a bad header. is_filled: whether a column index holds any data."""
+    empty = {place for place in find_extra_columns(names, layout) if not is_filled(place)}
     if problems := _problems(first, names, layout, empty):
-        raise FileRefusedError(*problems)
+        raise FileRejectedError(*problems)
 
 
-def no_rows() -> Problem:
+def report_no_rows() -> Problem:
     """Build the problem for a file that has a header but no rows."""
     return _empty("The file has a header but no rows; if you have nothing to send, send no file.")
 
 
-def place_of_header(rows: Sequence[DelimitedRow], layout: DelimitedLayout) -> int:
+def find_header_row(rows: Sequence[DelimitedRow], layout: DelimitedLayout) -> int:
     """Return the index of the row that names the most known columns, or 0 if none does.
 
     In a workbook's two-row header, merged cells give the lower row the names of the upper one too.
     """
-    first = known_names(rows[0].cells, layout)
+    first = find_known_columns(rows[0].cells, layout)
     if rows[0].problem is None and len(first) >= max(len(layout.must_have), 1):
         has_second = len(rows) > 1 and isinstance(rows[1], SheetRow)
-        return 1 if has_second and known_names(rows[1].cells, layout) > first else 0
-    named = [0 if row.problem else len(known_names(row.cells, layout)) for row in rows[:HEADER_ROWS_MAX]]
+        return 1 if has_second and find_known_columns(rows[1].cells, layout) > first else 0
+    named = [
+        0 if row.problem else len(find_known_columns(row.cells, layout)) for row in rows[:HEADER_ROWS_MAX]
+    ]
     return named.index(max(named))
 
 
-def strange_in(names: Sequence[str], layout: DelimitedLayout) -> set[int]:
+def find_extra_columns(names: Sequence[str], layout: DelimitedLayout) -> set[int]:
     """Return the indexes of unknown columns and of columns that repeat an earlier name."""
     return {at for at, name in enumerate(names) if name not in layout.columns or name in names[:at]}
 
 
 def _is_filled(rows: Sequence[DelimitedRow], place: int, names: Sequence[str]) -> bool:
-    return any(tells_by(row, place, names, number) for number, row in enumerate(rows))
+    return any(has_extra_data(row, place, names, number) for number, row in enumerate(rows))
 
 
-def tells_by(row: DelimitedRow, place: int, names: Sequence[str], before: int) -> bool:
+def has_extra_data(row: DelimitedRow, place: int, names: Sequence[str], before: int) -> bool:
     """Return whether a row has data in an unknown or repeated column. before: the rows above it."""
     cell = "".join(row.cells[place : place + 1]).strip()
     if not cell or not names[place]:
@@ -164,13 +166,13 @@ def is_counter(cell: str, before: int) -> bool:
     return cell.strip() in (str(before), str(before + 1))
 
 
-def pointed_in(row: DelimitedRow, header: FileHeader) -> tuple[int, ...]:
+def find_float_columns(row: DelimitedRow, header: FileHeader) -> tuple[int, ...]:
     """Return the indexes at which a row has a whole number written like 12.0."""
     places = header.places.values()
     return tuple(at for at in places if at < len(row.cells) and _MADE_NUMBER.fullmatch(row.cells[at]))
 
 
-def still_pointed(row: DelimitedRow, places: tuple[int, ...]) -> tuple[int, ...]:
+def keep_float_columns(row: DelimitedRow, places: tuple[int, ...]) -> tuple[int, ...]:
     """Keep the indexes in `places` at which this row is empty or also has a number like 12.0."""
     told = "".join
     return tuple(
@@ -216,12 +218,12 @@ def _no_header(first: DelimitedRow, layout: DelimitedLayout) -> Problem:
     said = layout.delimiter.join(first.cells)
     rule = Rule.UNDECODABLE if ILLEGIBLE.search(said) else Rule.STRUCTURE
     return build_problem(
-        field=WHOLE_FILE, value=shortened(legible(said)), rule=rule, text=text, line=first.line
+        field=WHOLE_FILE, value=shortened(replace_illegible(said)), rule=rule, text=text, line=first.line
     )
 
 
 def _unknown(place: int, name: str, line: int) -> Problem:
-    shown = shortened(legible(name))
+    shown = shortened(replace_illegible(name))
     if ILLEGIBLE.search(name):
         text = f"The name of column {place + 1} holds bytes that are not in the file's character set."
         return build_problem(field=shown, value=shown, rule=Rule.UNDECODABLE, text=text, line=line)

@@ -118,7 +118,7 @@ class DelimitedLayout(BaseModel):
                 )
             if any(letter in name for letter in "\r\n\0"):
                 raise ValueError(f"{name!r} cannot name a column: it holds a line break or a NUL")
-            _check_sayable(name, self.encoding)
+            _check_encodable(name, self.encoding)
 
     def _check_punctuation(self) -> None:
         marks = self.delimiter + self.quote
@@ -128,7 +128,7 @@ class DelimitedLayout(BaseModel):
             )
         if not self.quote and any(self.delimiter in name for name in self.columns):
             raise ValueError("without a quote no column's name can hold the delimiter")
-        _check_sayable(marks, self.encoding)
+        _check_encodable(marks, self.encoding)
 
     @property
     def must_have(self) -> tuple[str, ...]:
@@ -140,7 +140,7 @@ def _repeated(names: Sequence[str]) -> list[str]:
     return [name for place, name in enumerate(names) if name in names[:place]]
 
 
-def _check_sayable(text: str, encoding: str) -> None:
+def _check_encodable(text: str, encoding: str) -> None:
     try:
         text.encode(encoding)
     except UnicodeEncodeError as error:

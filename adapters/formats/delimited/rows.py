@@ -1,7 +1,7 @@
 """Split a delimited file into rows of text, numbered by physical line, within the size limits.
 
 A file that is too large, or whose last quote stays open, may hide rows, so none of it is used. Such a file
-raises FileRefusedError, which never leaves this format.
+raises FileRejectedError, which never leaves this format.
 """
 
 import csv
@@ -14,8 +14,8 @@ from operator import itemgetter
 from typing import Final
 
 from adapters.bounded_problem import build_problem
+from adapters.formats.delimited.dialect import DelimitedDialect, compile_quoted_cell
 from adapters.formats.delimited.layout import DelimitedLayout
-from adapters.formats.delimited.recognition import DelimitedDialect, quoted_cells
 from canonical.problems import Problem, Rule
 
 WHOLE_FILE: Final = "file"
@@ -51,7 +51,7 @@ class DelimitedRow:
 
 
 @dataclass(frozen=True, slots=True)
-class Doubt:
+class CellDoubt:
     """The reason why a workbook cell is unreliable, whatever its text.
 
     text: the problem and its remedy. hides: the cell's value is unknown. spans: the cell covers several rows,
@@ -72,11 +72,11 @@ class SheetRow(DelimitedRow):
     exact: the indexes of numbers whose point is certainly a decimal point.
     """
 
-    doubts: dict[int, Doubt] = field(default_factory=dict)
+    doubts: dict[int, CellDoubt] = field(default_factory=dict)
     exact: set[int] = field(default_factory=set)
 
 
-class FileRefusedError(Exception):
+class FileRejectedError(Exception):
     """A whole delimited file is unusable, for the reasons in `problems`. Never leaves the format."""
 
     def __init__(self, *problems: Problem) -> None:
@@ -85,28 +85,30 @@ class FileRefusedError(Exception):
 
 
 def read_rows(raw: bytes, layout: DelimitedLayout, reading: DelimitedDialect) -> list[DelimitedRow]:
-    """Read all non-empty rows of a text file, the header included. Raises FileRefusedError."""
+    """Read all non-empty rows of a text file, the header included. Raises FileRejectedError."""
     text = _text(raw, layout, reading)
     if reading.delimiter != layout.delimiter:
         layout = layout.model_copy(update={"delimiter": reading.delimiter})
 
     def lines() -> Iterator[str]:
-        return usual(lines_in(text), layout, is_spaced=reading.is_spaced, marks=reading.marks)
+        return standardize_quotes(split_lines(text), layout, is_spaced=reading.is_spaced, marks=reading.marks)
 
     rows_max = layout.limits.rows_max + layout.header
     line_ends = text.count("\n") + text.count("\r") - text.count("\r\n")
     may_exceed = line_ends >= rows_max  # if so, count the rows before keeping any
-    if may_exceed and sum(1 for _ in islice(scan(lines(), layout), rows_max + 1)) > rows_max:
-        raise FileRefusedError(too_large(f"more than {layout.limits.rows_max:,} rows", SPLIT))
-    return list(scan(lines(), layout))
+    if may_exceed and sum(1 for _ in islice(scan_rows(lines(), layout), rows_max + 1)) > rows_max:
+        raise FileRejectedError(report_too_large(f"more than {layout.limits.rows_max:,} rows", SPLIT))
+    return list(scan_rows(lines(), layout))
 
 
-def lines_in(text: str) -> Iterator[str]:
+def split_lines(text: str) -> Iterator[str]:
     """Split a text into physical lines, keeping the line ends."""
     return map(itemgetter(0), _LINE_PATTERN.finditer(text))
 
 
-def usual(lines: Iterator[str], layout: DelimitedLayout, *, is_spaced: bool, marks: str) -> Iterator[str]:
+def standardize_quotes(
+    lines: Iterator[str], layout: DelimitedLayout, *, is_spaced: bool, marks: str
+) -> Iterator[str]:
     """Rewrite lines to use the layout's quote character, without spaces around the quotes."""
     if marks:
         lines = _quoted(lines, layout, marks)
@@ -121,7 +123,7 @@ def _quoted(lines: Iterator[str], layout: DelimitedLayout, marks: str) -> Iterat
         text = found[1].replace("''", "'") if "'" in marks else found[1]
         return f"{quote}{text.replace(quote, 2 * quote)}{quote}"
 
-    cells = quoted_cells(layout.delimiter, marks)
+    cells = compile_quoted_cell(layout.delimiter, marks)
     return (cells.sub(cell, line) for line in lines)
 
 
@@ -146,10 +148,10 @@ def _text(raw: bytes, layout: DelimitedLayout, reading: DelimitedDialect) -> str
     return text.translate(RARE_LINE_ENDS) if is_one_line else text
 
 
-def scan(lines: Iterator[str], layout: DelimitedLayout, before: int = 0) -> Iterator[DelimitedRow]:
+def scan_rows(lines: Iterator[str], layout: DelimitedLayout, before: int = 0) -> Iterator[DelimitedRow]:
     """Parse physical lines into non-empty rows, reading no further ahead than necessary.
 
-    before: the number of lines above the first. Raises FileRefusedError.
+    before: the number of lines above the first. Raises FileRejectedError.
     """
     source = _Source(lines, layout, before)
     reader = _cells_in(source, layout, layout.delimiter)
@@ -164,7 +166,7 @@ def scan(lines: Iterator[str], layout: DelimitedLayout, before: int = 0) -> Iter
             yield _misquoted(error, source, layout)
             continue
         if len(cells) == 1:
-            cells = taken_apart(cells[0], layout, layout.delimiter)
+            cells = split_joined_row(cells[0], layout, layout.delimiter)
         first = cells[0] if cells else ""
         if (first and not first.isspace()) or (any(cells) and not "".join(cells).isspace()):
             if len(cells) > columns_max or source.row_characters > characters_max:
@@ -172,7 +174,7 @@ def scan(lines: Iterator[str], layout: DelimitedLayout, before: int = 0) -> Iter
             yield DelimitedRow(source.row_line, cells)
 
 
-def taken_apart(cell: str, layout: DelimitedLayout, delimiters: str) -> list[str]:
+def split_joined_row(cell: str, layout: DelimitedLayout, delimiters: str) -> list[str]:
     """Split a row that a spreadsheet stored in one cell, for example as it missed the delimiter.
 
     A cell with fewer parts than a trade has is a note, and is left whole.
@@ -219,19 +221,19 @@ class _Source:
         self.row_characters += len(text)
         if self.row_characters > self._characters_max:
             held = f"a row of more than {self._characters_max:,} characters"
-            raise FileRefusedError(too_large(held, _FEWER_CELLS, self.row_line))
+            raise FileRejectedError(report_too_large(held, _FEWER_CELLS, self.row_line))
         self.first_text = self.first_text or text
         return text
 
 
 def _misquoted(error: csv.Error, source: _Source, layout: DelimitedLayout) -> DelimitedRow:
-    """Return a badly quoted row, or raise FileRefusedError if it may have swallowed other rows."""
+    """Return a badly quoted row, or raise FileRejectedError if it may have swallowed other rows."""
     line = source.row_line
     if "field larger" in str(error):
-        raise FileRefusedError(_long_cell(line, layout)) from error
+        raise FileRejectedError(_long_cell(line, layout)) from error
     if "end of data" in str(error):
         text = "A quote opened in this row is never closed, so the rest of the file cannot be read; close it."
-        raise FileRefusedError(
+        raise FileRejectedError(
             build_problem(field=WHOLE_ROW, rule=Rule.STRUCTURE, text=text, line=line)
         ) from error
     text = f"After a closing quote only {layout.delimiter!r} or a line end may follow; double inner quotes."
@@ -242,18 +244,20 @@ def _misquoted(error: csv.Error, source: _Source, layout: DelimitedLayout) -> De
 
 
 def check_size(raw: bytes, bytes_max: int) -> None:
-    """Raise FileRefusedError if the file has more bytes than the limit."""
+    """Raise FileRejectedError if the file has more bytes than the limit."""
     if len(raw) > bytes_max:
-        raise FileRefusedError(too_large(f"{len(raw):,} bytes, and the limit is {bytes_max:,}", SPLIT))
+        raise FileRejectedError(
+            report_too_large(f"{len(raw):,} bytes, and the limit is {bytes_max:,}", SPLIT)
+        )
 
 
 def check_limits(cells: list[str], line: int, layout: DelimitedLayout) -> None:
-    """Raise FileRefusedError if a row has too many cells, or a cell is too long."""
+    """Raise FileRejectedError if a row has too many cells, or a cell is too long."""
     if len(cells) > layout.limits.columns_max:
         held = f"a row of more than {layout.limits.columns_max:,} columns"
-        raise FileRefusedError(too_large(held, _FEWER_CELLS, line))
+        raise FileRejectedError(report_too_large(held, _FEWER_CELLS, line))
     if max(map(len, cells)) > layout.limits.characters_max:
-        raise FileRefusedError(_long_cell(line, layout))
+        raise FileRejectedError(_long_cell(line, layout))
 
 
 def _long_cell(line: int, layout: DelimitedLayout) -> Problem:
@@ -262,12 +266,12 @@ def _long_cell(line: int, layout: DelimitedLayout) -> Problem:
     return build_problem(field=WHOLE_ROW, rule=Rule.TOO_LARGE, text=text, line=line)
 
 
-def too_large(held: str, remedy: str, line: int | None = None) -> Problem:
+def report_too_large(held: str, remedy: str, line: int | None = None) -> Problem:
     """Build the problem for a file over a size limit. held: a description of the excess."""
     text = f"The file has {held}. Nothing in it was used: {remedy}."
     return build_problem(field=WHOLE_FILE, rule=Rule.TOO_LARGE, text=text, line=line)
 
 
-def legible(text: str) -> str:
+def replace_illegible(text: str) -> str:
     """Replace NUL and undecodable bytes in a text with the Unicode replacement character."""
     return ILLEGIBLE.sub("\N{REPLACEMENT CHARACTER}", text)

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from adapters.formats.delimited.dialect import HEADER_ROWS_MAX, plain_name
 from adapters.formats.delimited.grid_cells import EMPTY, GridCell
-from adapters.formats.delimited.recognition import HEADER_ROWS_MAX, plain_name
-from adapters.formats.delimited.rows_of_no_trade import counted_in, is_of_numbers
+from adapters.formats.delimited.non_trade_rows import has_only_numbers, parse_row_count
 
 Row = Sequence[GridCell]
 
@@ -43,10 +43,10 @@ def split_table(rows: Sequence[Row], width: int) -> SampleTable:
         is_lower = _completes(texts[start], texts[at])
         header, second = (texts[start], rows[at]) if is_lower else (texts[at], rows[start])
         start += 1
-    counted = counted_in(texts[-1]) if start < len(rows) else None
+    counted = parse_row_count(texts[-1]) if start < len(rows) else None
     below = range(start, len(rows) - (counted is not None))
     trades = [number for number in below if _may_be_trade(texts[number], width)]
-    trades = [number for number in trades if not is_of_numbers(texts[number])] or trades
+    trades = [number for number in trades if not has_only_numbers(texts[number])] or trades
     others = [*range(at or 0), *sorted(set(below).difference(trades))]
     return SampleTable(
         header,

@@ -16,41 +16,49 @@ from typing import BinaryIO, Final, Literal, TypeAlias
 from pydantic import BaseModel, ValidationError
 
 from adapters.bounded_problem import build_problem
-from adapters.formats.delimited.cells import QUOTES, said_in
-from adapters.formats.delimited.columns import FileHeader, fitted
-from adapters.formats.delimited.errors import is_error
-from adapters.formats.delimited.figures import DecimalCommas, with_points
+from adapters.formats.delimited.ambiguous_numbers import DecimalCommaDetector, normalize_decimals
+from adapters.formats.delimited.cell_errors import is_error
+from adapters.formats.delimited.cells import QUOTES, normalize_cell
+from adapters.formats.delimited.columns import FileHeader, fit_row
+from adapters.formats.delimited.dialect import HEADER_ROWS_MAX, SAMPLE_BYTES, DelimitedDialect, detect_dialect
+from adapters.formats.delimited.fill_down import RowFiller
 from adapters.formats.delimited.header import (
+    build_default_header,
     check_header,
-    named_in,
-    no_rows,
-    place_of_header,
-    pointed_in,
-    still_pointed,
-    strange_in,
-    tells_by,
-    without_header,
+    find_extra_columns,
+    find_float_columns,
+    find_header_row,
+    has_extra_data,
+    keep_float_columns,
+    parse_header_row,
+    report_no_rows,
 )
 from adapters.formats.delimited.layout import DelimitedLayout
-from adapters.formats.delimited.other_files import refuse_other_files
-from adapters.formats.delimited.recognition import HEADER_ROWS_MAX, SAMPLE_BYTES, DelimitedDialect, recognised
+from adapters.formats.delimited.non_trade_rows import ControlTotals, check_title_rows, is_non_trade_row
 from adapters.formats.delimited.rows import (
     DOS_END_OF_FILE,
     ILLEGIBLE,
     SPLIT,
     WHOLE_FILE,
     DelimitedRow,
-    FileRefusedError,
-    lines_in,
+    FileRejectedError,
+    report_too_large,
     row_characters_max,
-    scan,
-    too_large,
-    usual,
+    scan_rows,
+    split_lines,
+    standardize_quotes,
 )
-from adapters.formats.delimited.rows_above import RowsAbove
-from adapters.formats.delimited.rows_of_no_trade import Claims, check_above, says_nothing
-from adapters.mapping.typed import is_as_above
-from adapters.sections import NO_SECTION, ROWS_MAX, Keys, Place, Section, Survey, cut
+from adapters.formats.delimited.wrong_file_types import reject_wrong_file_type
+from adapters.mapping.human_input import is_ditto
+from adapters.sections import (
+    NO_SECTION,
+    ROWS_MAX,
+    FileSection,
+    FileSurvey,
+    MessageKeyHashes,
+    Place,
+    split_into_sections,
+)
 from canonical.problems import Problem, Rule
 
 _READ_BYTES: Final = 1 << 18
@@ -104,10 +112,10 @@ class _Lines:
     def _wide(self) -> Iterator[tuple[str, int]]:
         decoder, rest = codecs.getincrementaldecoder(self._encoding)("replace"), ""
         while piece := self._read():
-            lines = list(lines_in(rest + decoder.decode(piece)))
+            lines = list(split_lines(rest + decoder.decode(piece)))
             rest = lines.pop() if lines and len(lines[-1]) <= self._bytes_max else ""
             yield from ((line, len(line.encode(self._encoding, "surrogatepass"))) for line in lines)
-        for line in lines_in(rest + decoder.decode(b"", final=True)):
+        for line in split_lines(rest + decoder.decode(b"", final=True)):
             yield line, len(line.encode(self._encoding, "surrogatepass"))
 
 
@@ -143,12 +151,12 @@ class _FileFacts(BaseModel):
         )
 
 
-def surveyed(file: BinaryIO, layout: DelimitedLayout) -> Survey:
+def survey_file(file: BinaryIO, layout: DelimitedLayout) -> FileSurvey:
     """Scan a delimited file to find where it can be cut into sections. See SectionedFormat.survey."""
     size = file.seek(0, os.SEEK_END)
     file.seek(0)
     head = file.read(SAMPLE_BYTES)
-    reading = recognised(head, layout)
+    reading = detect_dialect(head, layout)
     is_foreign = reading.is_foreign(layout)
     layout = layout.model_copy(update={"delimiter": reading.delimiter})
     mark, encoding = _characters(reading.encoding, head)
@@ -157,35 +165,38 @@ def surveyed(file: BinaryIO, layout: DelimitedLayout) -> Survey:
     may_be_whole = size <= layout.limits.bytes_max
     if not may_be_whole and "bytes_max" in layout.limits.model_fields_set:
         held = f"{size:,} bytes, and the limit is {layout.limits.bytes_max:,}"
-        return Survey(problems=(too_large(held, SPLIT),))
+        return FileSurvey(problems=(report_too_large(held, SPLIT),))
     try:
-        refuse_other_files(head)
+        reject_wrong_file_type(head)
         return look.survey()
-    except FileRefusedError as refused:
+    except FileRejectedError as refused:
         is_read_whole = may_be_whole and look.rows <= layout.limits.rows_max
-        return Survey() if is_read_whole else Survey(problems=refused.problems)
+        return FileSurvey() if is_read_whole else FileSurvey(problems=refused.problems)
 
 
-def rows_of_section(
-    section: Section, raw: bytes, layout: DelimitedLayout
+def read_section_rows(
+    section: FileSection, raw: bytes, layout: DelimitedLayout
 ) -> tuple[FileHeader, list[DelimitedRow]]:
-    """Return the file's header and the trade rows of one section. Raises FileRefusedError."""
+    """Return the file's header and the trade rows of one section. Raises FileRejectedError."""
     try:
         known = _FileFacts.model_validate(section.known)
     except ValidationError as error:  # somebody else made it
-        raise FileRefusedError(NO_SECTION) from error
+        raise FileRejectedError(NO_SECTION) from error
     if not known.fits(layout):
-        raise FileRefusedError(NO_SECTION)
+        raise FileRejectedError(NO_SECTION)
     header = FileHeader(**{each.name: getattr(known, each.name) for each in fields(FileHeader)})
     layout = layout.model_copy(update={"delimiter": known.delimiter})
     errors = "replace" if known.encoding.startswith("utf-16") else "surrogateescape"
-    lines = lines_in(raw.decode(known.encoding, errors))
-    lines = usual(lines, layout, is_spaced=known.is_spaced, marks=known.marks)
-    above = RowsAbove(header, layout)  # a section begins with a message
-    rows = (above.complete(with_points(row, header, layout)) for row in scan(lines, layout, section.line))
-    found = [fitted(row, header) for row in rows if not says_nothing(row, header)]
+    lines = split_lines(raw.decode(known.encoding, errors))
+    lines = standardize_quotes(lines, layout, is_spaced=known.is_spaced, marks=known.marks)
+    above = RowFiller(header, layout)  # a section begins with a message
+    rows = (
+        above.complete(normalize_decimals(row, header, layout))
+        for row in scan_rows(lines, layout, section.line)
+    )
+    found = [fit_row(row, header) for row in rows if not is_non_trade_row(row, header)]
     if not found:
-        raise FileRefusedError(NO_SECTION)
+        raise FileRejectedError(NO_SECTION)
     return header, found
 
 
@@ -219,25 +230,25 @@ class _FileSurvey:
         self._filled: set[int] = set()
         self._names: list[str] = []
         self._pointed: tuple[int, ...] = ()
-        self._keys, self._claims = Keys(), Claims()
+        self._keys, self._claims = MessageKeyHashes(), ControlTotals()
 
-    def survey(self) -> Survey:
-        """Raises FileRefusedError where the file is wrong, or cannot be cut."""
+    def survey(self) -> FileSurvey:
+        """Raises FileRejectedError where the file is wrong, or cannot be cut."""
         placed = self._placed()
         top = list(islice(placed, HEADER_ROWS_MAX))
         if not top:
-            raise FileRefusedError(no_rows())
+            raise FileRejectedError(report_no_rows())
         if not self._layout.header:
-            header = without_header(self._layout)
+            header = build_default_header(self._layout)
             found = self._cut(chain(top, placed), header, set())
             self._check_claims(header, 0)
             return found
-        at = place_of_header([row for row, _ in top], self._layout)
-        names, header = named_in(top[at][0], self._layout)
-        strange, self._names = strange_in(names, self._layout), names
+        at = find_header_row([row for row, _ in top], self._layout)
+        names, header = parse_header_row(top[at][0], self._layout)
+        strange, self._names = find_extra_columns(names, self._layout), names
         if not set(self._layout.group_by) <= header.places.keys():
             check_header(top[at][0], names, self._layout, strange.__contains__)
-        check_above([row for row, _ in top[:at]], header, [row for row, _ in top[at + 1 :]])
+        check_title_rows([row for row, _ in top[:at]], header, [row for row, _ in top[at + 1 :]])
         found = self._cut(chain(top[at + 1 :], placed), header, strange)
         check_header(top[at][0], names, self._layout, self._filled.__contains__)
         self._check_claims(header, top[at][0].line)
@@ -248,8 +259,8 @@ class _FileSurvey:
         if self._claims or self._layout.counted:
             self._lines = self._lines_from()
             below = (row for row, _ in self._placed() if row.line > line)
-            above = RowsAbove(header, self._layout)
-            completed = (above.complete(with_points(row, header, self._layout)) for row in below)
+            above = RowFiller(header, self._layout)
+            completed = (above.complete(normalize_decimals(row, header, self._layout)) for row in below)
             self._claims.check(completed, header, self._layout)
 
     def _placed(self) -> Iterator[_Placed]:
@@ -257,18 +268,22 @@ class _FileSurvey:
         lines = self._lines
         before = lines.offset, 0
         reading = self._reading
-        texts = usual(iter(lines), self._layout, is_spaced=reading.is_spaced, marks=reading.marks)
-        for row in scan(texts, self._layout):
+        texts = standardize_quotes(
+            iter(lines), self._layout, is_spaced=reading.is_spaced, marks=reading.marks
+        )
+        for row in scan_rows(texts, self._layout):
             yield row, before
             before = lines.offset, lines.count
 
-    def _cut(self, placed: Iterator[_Placed], header: FileHeader, strange: set[int]) -> Survey:
-        commas = DecimalCommas(header, self._layout, is_foreign=self._is_foreign)
-        found = cut(self._in_messages(placed, header, strange, commas), lambda: self._lines.offset, {})
+    def _cut(self, placed: Iterator[_Placed], header: FileHeader, strange: set[int]) -> FileSurvey:
+        commas = DecimalCommaDetector(header, self._layout, is_foreign=self._is_foreign)
+        found = split_into_sections(
+            self._in_messages(placed, header, strange, commas), lambda: self._lines.offset, {}
+        )
         if not found:
-            raise FileRefusedError(no_rows())
-        if not self._keys.are_different():
-            raise FileRefusedError(_apart(self._layout))
+            raise FileRejectedError(report_no_rows())
+        if not self._keys.are_unique():
+            raise FileRejectedError(_apart(self._layout))
         known = {
             "encoding": self._encoding,
             "delimiter": self._layout.delimiter,
@@ -276,14 +291,14 @@ class _FileSurvey:
             "marks": self._reading.marks,
             **asdict(replace(header, pointed=self._pointed, commas=commas.cause)),
         }
-        return Survey(self.rows, tuple(section.model_copy(update={"known": known}) for section in found))
+        return FileSurvey(self.rows, tuple(section.model_copy(update={"known": known}) for section in found))
 
     def _in_messages(
-        self, placed: Iterator[_Placed], header: FileHeader, strange: set[int], commas: DecimalCommas
+        self, placed: Iterator[_Placed], header: FileHeader, strange: set[int], commas: DecimalCommaDetector
     ) -> Iterator[tuple[bool, Place]]:
         """For each row whether a message begins with it, and what stands before it.
 
-        Raises FileRefusedError where it cannot be told to which message a row belongs.
+        Raises FileRejectedError where it cannot be told to which message a row belongs.
         """
         places = [header.places[name] for name in self._layout.group_by]
         key_leads = set(places) == set(range(len(places)))
@@ -308,25 +323,25 @@ class _FileSurvey:
             yield begins, before
             last = key
         if doubtful is not None:
-            raise FileRefusedError(_unclear(doubtful))
+            raise FileRejectedError(_unclear(doubtful))
 
     def _body(self, placed: Iterator[_Placed], header: FileHeader, strange: set[int]) -> Iterator[_Placed]:
         """The rows that belong to messages. It notes in which unknown columns anything stands."""
-        above = RowsAbove(header, self._layout)
+        above = RowFiller(header, self._layout)
         for whole, before in placed:
-            above.complete(with_points(whole, header, self._layout))
-            if says_nothing(whole, header):
+            above.complete(normalize_decimals(whole, header, self._layout))
+            if is_non_trade_row(whole, header):
                 self._claims.note(whole)
                 self._claims.check_count(whole, self.rows)
                 continue
-            row = whole if len(whole.cells) == header.width else fitted(whole, header)
+            row = whole if len(whole.cells) == header.width else fit_row(whole, header)
             for place in strange - self._filled if strange else ():
-                if tells_by(row, place, self._names, self.rows):
+                if has_extra_data(row, place, self._names, self.rows):
                     self._filled.add(place)
             if self._pointed:
-                self._pointed = still_pointed(row, self._pointed)
+                self._pointed = keep_float_columns(row, self._pointed)
             elif not self.rows and self._layout.header:
-                self._pointed = pointed_in(row, header)
+                self._pointed = find_float_columns(row, header)
             self._count()
             yield row, before
 
@@ -335,16 +350,16 @@ class _FileSurvey:
         rows_max = limits.rows_max if "rows_max" in limits.model_fields_set else ROWS_MAX
         self.rows += 1
         if self.rows > rows_max:
-            raise FileRefusedError(too_large(f"more than {rows_max:,} rows", SPLIT))
+            raise FileRejectedError(report_too_large(f"more than {rows_max:,} rows", SPLIT))
 
 
 def _key(row: DelimitedRow, places: list[int]) -> tuple[str, ...]:
-    """Return the grouping key of a row. Raises FileRefusedError if it is missing or unclear."""
-    key = tuple([said_in("".join(row.cells[at : at + 1])) for at in places])
+    """Return the grouping key of a row. Raises FileRejectedError if it is missing or unclear."""
+    key = tuple([normalize_cell("".join(row.cells[at : at + 1])) for at in places])
     text = "".join(key)
-    is_clear = all(key) and not any(is_error(each) or is_as_above(each) for each in key)
+    is_clear = all(key) and not any(is_error(each) or is_ditto(each) for each in key)
     if not is_clear or ILLEGIBLE.search(text) or _POWER.search(text):
-        raise FileRefusedError(_unclear(row))
+        raise FileRejectedError(_unclear(row))
     return key
 
 

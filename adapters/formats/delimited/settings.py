@@ -6,7 +6,7 @@ from typing import Any, Literal
 from typing_extensions import override
 
 from adapters.format import Format, FormatSettings
-from adapters.formats.delimited.format import Delimited
+from adapters.formats.delimited.format import DelimitedFormat
 from adapters.formats.delimited.layout import DelimitedLayout
 
 
@@ -18,4 +18,4 @@ class DelimitedSettings(FormatSettings):
     @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
         """Build the codec for one file layout."""
-        return Delimited(DelimitedLayout.model_validate({"name": message, **layout}))
+        return DelimitedFormat(DelimitedLayout.model_validate({"name": message, **layout}))

@@ -4,16 +4,20 @@ import csv
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from adapters.formats.delimited.cells import said_in
-from adapters.formats.delimited.figures import columns_with_comma, doubt_decimal_marks, pointed
+from adapters.formats.delimited.ambiguous_numbers import (
+    doubt_decimal_marks,
+    find_comma_columns,
+    to_decimal_point,
+)
+from adapters.formats.delimited.cells import normalize_cell
 from adapters.formats.delimited.grid import GridCell, read_sheet
 from adapters.formats.delimited.header import is_counter
 from adapters.formats.delimited.layout import LINE, ROWS, DelimitedLayout
-from adapters.formats.delimited.rows import FileRefusedError, legible
+from adapters.formats.delimited.rows import FileRejectedError, replace_illegible
 from adapters.formats.delimited.sample_table import ROWS_MAX, Row, SampleTable, split_table
 from adapters.formats.delimited.unknown_text import decode_text, find_delimiter, normalize_quotes
-from adapters.formats.delimited.workbook import is_workbook, open_workbook, sheets_of
-from adapters.layout import Column, Described, NativePlaces, Sketch
+from adapters.formats.delimited.workbook import is_workbook, open_workbook, read_sheets
+from adapters.layout import FieldSpecification, LayoutFields, LayoutSketch, SampleColumn
 from canonical.problems import shortened
 
 _WIDE: Final = str.maketrans("/[]@", "／［］＠")
@@ -37,7 +41,7 @@ _COUNTED_BESIDES_MAX: Final = 2  # the header and the line itself
 _WIDTH_MIN: Final = 2  # of a table
 
 
-def sketch(raw: bytes, _: Described) -> Sketch | None:
+def sketch(raw: bytes, _: FieldSpecification) -> LayoutSketch | None:
     """Infer a draft layout and its columns from a sample file; None if it is not a table."""
     layout: dict[str, Any] = {}
     if is_workbook(raw):
@@ -72,25 +76,28 @@ def sketch(raw: bytes, _: Described) -> Sketch | None:
         _note_count(table.counted_besides, layout, remarks)
     layout |= {"required": []} if table.header is not None else {}
     doubts = tuple(_list_unread(table, names, named))
-    return Sketch(layout, columns, remarks, groups=True, notes=(*sheet_names, *table.notes), doubts=doubts)
+    return LayoutSketch(
+        layout, columns, remarks, groups=True, notes=(*sheet_names, *table.notes), doubts=doubts
+    )
 
 
 def _build_columns(
     table: SampleTable, names: Mapping[int, str], layout: dict[str, Any]
-) -> tuple[Column, ...]:
+) -> tuple[SampleColumn, ...]:
     """Build the named columns, with decimal points. Those with a decimal comma are added to `layout`."""
     cells = [[row[at] for row in table.body] for at in names]
-    commas = columns_with_comma([[cell.text for cell in column] for column in cells])
+    commas = find_comma_columns([[cell.text for cell in column] for column in cells])
     if commas:
         layout["decimal_comma"] = [name for number, name in enumerate(names.values()) if number in commas]
     typed = [[cell.text for cell in column if not cell.is_number] for column in cells]
     doubts = doubt_decimal_marks(typed, commas, has_semicolons=layout.get("delimiter") == ";")
     return tuple(
-        Column(
+        SampleColumn(
             name,
             "" if table.header is None else name,
             tuple(
-                pointed(one.text) if number in commas and not one.is_number else one.text for one in column
+                to_decimal_point(one.text) if number in commas and not one.is_number else one.text
+                for one in column
             ),
             second_name="".join(one.text for one in table.second_header[at : at + 1] if one.text != name),
             number_formats=tuple(dict.fromkeys(one.number_format for one in column if one.number_format)),
@@ -113,7 +120,7 @@ def _list_unread(table: SampleTable, names: Sequence[str], named: Collection[int
         )
         if value := next(filter(None, values), ""):
             cause = f"the name of an earlier one, '{name}'" if name else "no name"
-            said = f"column {at + 1} has values such as {shortened(legible(value))!r} and {cause}"
+            said = f"column {at + 1} has values such as {shortened(replace_illegible(value))!r} and {cause}"
             yield f"{said}, so it cannot be read: ask for another name, or confirm that it is not needed"
     if table.is_cut:
         yield f"only the first {ROWS_MAX:,} rows were examined: confirm that the others are like them"
@@ -124,7 +131,9 @@ def _of_text(text: str, delimiter: str) -> list[Row]:
     lines = csv.reader(normalize_quotes(text, delimiter), delimiter=delimiter)
     try:
         return [
-            [GridCell(said_in(cell)) for cell in row] for row in lines if any(cell.strip() for cell in row)
+            [GridCell(normalize_cell(cell)) for cell in row]
+            for row in lines
+            if any(cell.strip() for cell in row)
         ]
     except csv.Error:
         return []
@@ -139,25 +148,25 @@ def _note_count(besides: int, layout: dict[str, Any], remarks: dict[str, str]) -
         remarks["counted_besides"] = "that line counts other lines as well, such as the header and itself"
 
 
-def places(layout: DelimitedLayout) -> NativePlaces:
+def places(layout: DelimitedLayout) -> LayoutFields:
     """Return the field paths that a mapping may use with this layout, per message and per row."""
     every = frozenset((*layout.columns, LINE))
     if not layout.group_by:
-        return NativePlaces(every)
-    return NativePlaces(frozenset((*layout.group_by, *layout.shared, LINE, ROWS)), every)
+        return LayoutFields(every)
+    return LayoutFields(frozenset((*layout.group_by, *layout.shared, LINE, ROWS)), every)
 
 
 def _of_workbook(raw: bytes) -> tuple[list[str], list[Row]]:
     """Return the name of the sheet with the most usual columns, and its rows."""
     layout = DelimitedLayout(name="sample", columns=_USUAL)
     try:
-        sheets = sheets_of(raw, layout)
+        sheets = read_sheets(raw, layout)
         if not sheets:
             return [], []
         at = max(range(len(sheets)), key=lambda at: (not sheets[at].is_hidden, sheets[at].names))
         with open_workbook(raw, layout.limits.bytes_max) as book:
             return [sheets[at].name], [row.cells for row in read_sheet(book, book.sheets[at], layout)]
-    except FileRefusedError:
+    except FileRejectedError:
         return [], []
 
 

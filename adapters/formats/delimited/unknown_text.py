@@ -9,15 +9,15 @@ from itertools import islice
 from typing import Final
 
 from adapters.formats.delimited.cells import QUOTES
-from adapters.formats.delimited.layout import DelimitedLayout
-from adapters.formats.delimited.recognition import (
+from adapters.formats.delimited.dialect import (
     DELIMITERS,
     HEADER_ROWS_MAX,
+    compile_quoted_cell,
+    detect_utf_32,
     has_spaced_quotes,
-    in_utf_32,
-    quoted_cells,
 )
-from adapters.formats.delimited.rows import RARE_LINE_ENDS, lines_in, usual
+from adapters.formats.delimited.layout import DelimitedLayout
+from adapters.formats.delimited.rows import RARE_LINE_ENDS, split_lines, standardize_quotes
 
 DECLARED_DELIMITER: Final = re.compile(r'"?sep=([,;\t|~^:])"?[,; \t]*(?=[\r\n])', re.IGNORECASE)
 """The first line by which a file tells Excel its delimiter."""
@@ -33,7 +33,7 @@ _WIDTH_MIN: Final = 2  # of a table
 
 def decode_text(raw: bytes) -> tuple[str, str]:
     """Return a file's encoding and text, choosing the encoding with the fewest rare characters."""
-    if encoding := in_utf_32(raw):
+    if encoding := detect_utf_32(raw):
         return "utf-32", raw.decode(encoding, "replace").removeprefix("\ufeff")
     if raw.startswith((b"\xff\xfe", b"\xfe\xff")):
         return "utf-16", raw.decode("utf-16", "replace")
@@ -90,13 +90,13 @@ def find_delimiter(text: str) -> str:
 
 def normalize_quotes(text: str, delimiter: str) -> Iterator[str]:
     """Return the lines with standard quotes, if the header's names all stand in other quotation marks."""
-    top = list(islice(filter(str.strip, lines_in(text)), HEADER_ROWS_MAX))
+    top = list(islice(filter(str.strip, split_lines(text)), HEADER_ROWS_MAX))
     header = max(top, key=lambda line: min(line.count(delimiter), _OTHER_WIDTH_MIN - 1), default="")
     for marks in QUOTES:
-        if len(quoted_cells(delimiter, marks).findall(header)) == header.count(delimiter) + 1:
+        if len(compile_quoted_cell(delimiter, marks).findall(header)) == header.count(delimiter) + 1:
             break
     else:
         marks = ""
     layout = DelimitedLayout(name="sample", columns=("sample",), delimiter=delimiter)
     is_spaced = has_spaced_quotes("".join(top), delimiter, layout.quote)
-    return usual(lines_in(text), layout, is_spaced=is_spaced, marks=marks)
+    return standardize_quotes(split_lines(text), layout, is_spaced=is_spaced, marks=marks)

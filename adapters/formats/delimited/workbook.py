@@ -11,24 +11,24 @@ from typing import Final
 from xml.parsers.expat import ExpatError
 
 from adapters.bounded_problem import build_problem
-from adapters.formats.delimited.header import named_in, place_of_header
+from adapters.formats.delimited.dialect import HEADER_ROWS_MAX, find_known_columns
+from adapters.formats.delimited.header import find_header_row, parse_header_row
 from adapters.formats.delimited.layout import DelimitedLayout
-from adapters.formats.delimited.recognition import HEADER_ROWS_MAX, known_names
+from adapters.formats.delimited.non_trade_rows import is_non_trade_row
 from adapters.formats.delimited.rows import (
     SPLIT,
     WHOLE_FILE,
-    FileRefusedError,
+    FileRejectedError,
     SheetRow,
     check_size,
-    too_large,
+    report_too_large,
 )
-from adapters.formats.delimited.rows_of_no_trade import says_nothing
 from adapters.formats.delimited.workbook_file import (
     ARCHIVE,
     DAMAGED,
-    Sheet,
     WorkbookFile,
     WorkbookUnreadableError,
+    Worksheet,
     open_archive,
 )
 from canonical.problems import Problem, Rule
@@ -42,7 +42,7 @@ _NAMED_MAX: Final = 5  # sheets in one sentence
 
 
 @dataclass(frozen=True, slots=True)
-class SheetRead:
+class SheetContents:
     """A sheet with its rows. names: the most known columns that any one of its first rows names."""
 
     name: str
@@ -56,9 +56,9 @@ def is_workbook(raw: bytes) -> bool:
     return raw.startswith((_PACKED, _OLD))
 
 
-def rows_of_workbook(raw: bytes, layout: DelimitedLayout) -> Sequence[SheetRow]:
-    """Return the rows of the sheet that has the layout's columns. Raises FileRefusedError."""
-    sheets = sheets_of(raw, layout)
+def read_workbook_rows(raw: bytes, layout: DelimitedLayout) -> Sequence[SheetRow]:
+    """Return the rows of the sheet that has the layout's columns. Raises FileRejectedError."""
+    sheets = read_sheets(raw, layout)
     shown = [sheet for sheet in sheets if not sheet.is_hidden]
     most = max((sheet.names for sheet in shown), default=0)
     needed = max(most, len(layout.must_have)) / 2
@@ -66,39 +66,43 @@ def rows_of_workbook(raw: bytes, layout: DelimitedLayout) -> Sequence[SheetRow]:
     filled = [sheet for sheet in fitting if _has_trades(sheet, layout)]
     meant = [sheet for sheet in filled if not sheet.is_hidden]
     if len(meant) > 1:
-        raise FileRefusedError(several_sheets([sheet.name for sheet in meant]))
+        raise FileRejectedError(report_several_sheets([sheet.name for sheet in meant]))
     if filled and not any(sheet in fitting for sheet in shown):
-        raise FileRefusedError(hidden_sheet(filled[0].name))
+        raise FileRejectedError(report_hidden_sheet(filled[0].name))
     return max(meant or shown, key=lambda sheet: sheet.names).rows if shown else []
 
 
-def sheets_of(raw: bytes, layout: DelimitedLayout) -> list[SheetRead]:
-    """Read all sheets, but only the top of those without known columns. Raises FileRefusedError."""
+def read_sheets(raw: bytes, layout: DelimitedLayout) -> list[SheetContents]:
+    """Read all sheets, but only the top of those without known columns. Raises FileRejectedError."""
     with open_workbook(raw, layout.limits.bytes_max) as book:
         read = ((sheet, _rows(book, sheet, layout)) for sheet in book.sheets)
-        return [SheetRead(one.name, one.is_hidden, _names(rows, layout), _even(rows)) for one, rows in read]
+        return [
+            SheetContents(one.name, one.is_hidden, _names(rows, layout), _even(rows)) for one, rows in read
+        ]
 
 
 @contextmanager
 def open_workbook(raw: bytes, bytes_max: int) -> Iterator[WorkbookFile]:
-    """Open a workbook. Raises FileRefusedError, also for damage that is found while its sheets are read."""
+    """Open a workbook. Raises FileRejectedError, also for damage that is found while its sheets are read."""
     check_size(raw, bytes_max)
     if raw.startswith(_OLD):
-        raise FileRefusedError(_unreadable("has a password, or is of Excel 2003 or older"))
+        raise FileRejectedError(_unreadable("has a password, or is of Excel 2003 or older"))
     try:
         with open_archive(raw) as packed:
             size = sum(part.file_size for part in packed.infolist())
             if size > UNPACKED_BYTES_MAX:
                 held = f"{size:,} bytes unpacked, and the limit is {UNPACKED_BYTES_MAX:,}"
-                raise FileRefusedError(too_large(held, f"delete empty rows that have a format, or {SPLIT}"))
+                raise FileRejectedError(
+                    report_too_large(held, f"delete empty rows that have a format, or {SPLIT}")
+                )
             yield WorkbookFile(packed)
     except WorkbookUnreadableError as error:
-        raise FileRefusedError(_unreadable(str(error))) from error
+        raise FileRejectedError(_unreadable(str(error))) from error
     except ExpatError as error:
-        raise FileRefusedError(_unreadable(DAMAGED)) from error
+        raise FileRejectedError(_unreadable(DAMAGED)) from error
 
 
-def _rows(book: WorkbookFile, sheet: Sheet, layout: DelimitedLayout) -> list[SheetRow]:
+def _rows(book: WorkbookFile, sheet: Worksheet, layout: DelimitedLayout) -> list[SheetRow]:
     """All rows of a sheet; the first ones where it has no known column, and is something else."""
     from adapters.formats.delimited.workbook_sheet import SheetReader  # noqa: PLC0415 - slow, and rarely needed
 
@@ -110,7 +114,7 @@ def _rows(book: WorkbookFile, sheet: Sheet, layout: DelimitedLayout) -> list[She
             if not is_list:
                 return reader.rows
             if sum(map(_cells_in, book.pieces(sheet.part))) > CELLS_MAX:
-                raise FileRefusedError(too_large(f"a sheet of more than {CELLS_MAX:,} cells", SPLIT))
+                raise FileRejectedError(report_too_large(f"a sheet of more than {CELLS_MAX:,} cells", SPLIT))
     reader.finish()
     return reader.rows
 
@@ -125,7 +129,7 @@ def _names(rows: Sequence[SheetRow], layout: DelimitedLayout) -> int:
     top = rows[:HEADER_ROWS_MAX]
     if not layout.header:
         return max((min(len(row.cells), len(layout.columns)) for row in top), default=0)
-    return max((len(known_names(row.cells, layout)) for row in top), default=0)
+    return max((len(find_known_columns(row.cells, layout)) for row in top), default=0)
 
 
 def _even(rows: list[SheetRow]) -> list[SheetRow]:
@@ -136,15 +140,15 @@ def _even(rows: list[SheetRow]) -> list[SheetRow]:
     return rows
 
 
-def _has_trades(sheet: SheetRead, layout: DelimitedLayout) -> bool:
+def _has_trades(sheet: SheetContents, layout: DelimitedLayout) -> bool:
     if not layout.header:
         return True
-    at = place_of_header(sheet.rows, layout)
-    _, header = named_in(sheet.rows[at], layout)
-    return not all(says_nothing(row, header) for row in sheet.rows[at + 1 :])
+    at = find_header_row(sheet.rows, layout)
+    _, header = parse_header_row(sheet.rows[at], layout)
+    return not all(is_non_trade_row(row, header) for row in sheet.rows[at + 1 :])
 
 
-def several_sheets(sheets: Sequence[str]) -> Problem:
+def report_several_sheets(sheets: Sequence[str]) -> Problem:
     """Build the problem of a workbook in which the named sheets all have trades."""
     names = ", ".join(f'"{sheet}"' for sheet in sheets[:_NAMED_MAX])
     text = (
@@ -154,7 +158,7 @@ def several_sheets(sheets: Sequence[str]) -> Problem:
     return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text)
 
 
-def hidden_sheet(name: str) -> Problem:
+def report_hidden_sheet(name: str) -> Problem:
     """Build the problem of a workbook whose trades are in a hidden sheet."""
     text = f'The sheet "{name}" has the trades and is hidden: show it if it is meant, and send it again.'
     return build_problem(field=WHOLE_FILE, rule=Rule.STRUCTURE, text=text)

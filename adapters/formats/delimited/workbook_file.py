@@ -18,7 +18,7 @@ from xml.parsers import expat
 
 from typing_extensions import override
 
-from adapters.xml_file import parsed
+from adapters.xml_file import parse_xml
 from canonical.problems import Problem
 
 MAIN: Final = "http://schemas.openxmlformats.org/spreadsheetml/2006/main"
@@ -62,7 +62,7 @@ class WorkbookUnreadableError(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class Sheet:
+class Worksheet:
     """An entry in a workbook's sheet list. part: the path of the sheet's XML in the zip file."""
 
     name: str
@@ -104,7 +104,7 @@ class WorkbookFile:
         book, related = self._root(at), self._related(at)
         sheets = {number: part for number, kind, part in related if kind == "worksheet"}
         self.sheets = [
-            Sheet(
+            Worksheet(
                 each.get("name", "")[:_NAME_CHARACTERS_MAX],
                 each.get("state", "").strip().lower() not in ("", "visible"),
                 sheets[number],
@@ -133,7 +133,7 @@ class WorkbookFile:
 
     def _root(self, part: str) -> Any:
         """A small part as a tree."""
-        root = parsed(b"".join(self.pieces(part)))
+        root = parse_xml(b"".join(self.pieces(part)))
         if isinstance(root, Problem):
             raise WorkbookUnreadableError(DAMAGED)
         if str(root.tag).startswith(_STRICT):
@@ -181,7 +181,7 @@ class WorkbookFile:
         return reader.found
 
 
-class PartReader:
+class WorkbookPartReader:
     """A streaming parser of a workbook's XML part. text, is_struck: describe the current cell."""
 
     def __init__(self) -> None:
@@ -230,7 +230,7 @@ class PartReader:
                 raise WorkbookUnreadableError(f"has a text of more than {TEXT_CHARACTERS_MAX:,} characters")
 
 
-class _Texts(PartReader):
+class _Texts(WorkbookPartReader):
     """Reads the texts that cells share. found: each with whether some of it is struck through."""
 
     def __init__(self) -> None:
@@ -241,11 +241,11 @@ class _Texts(PartReader):
     def end(self, name: str) -> None:
         super().end(name)
         if name == _ITEM:
-            self.found.append((unescaped(self.text), self.is_struck))
+            self.found.append((unescape_text(self.text), self.is_struck))
             self.text, self.is_struck = "", False
 
 
-def unescaped(text: str) -> str:
+def unescape_text(text: str) -> str:
     """Decode Excel's escapes for control characters, such as _x000D_."""
     if "_x" not in text:
         return text

@@ -6,19 +6,19 @@ from dataclasses import replace
 
 from typing_extensions import override
 
-from adapters.formats.delimited.cells import said_in
+from adapters.formats.delimited.cells import normalize_cell
 from adapters.formats.delimited.grid_cells import EMPTY, GridCell, GridRow
 from adapters.formats.delimited.layout import DelimitedLayout
 from adapters.formats.delimited.rows import SheetRow
-from adapters.formats.delimited.workbook_file import DAMAGED, Sheet, WorkbookFile, WorkbookUnreadableError
-from adapters.formats.delimited.workbook_numbers import format_code, plain
+from adapters.formats.delimited.workbook_file import DAMAGED, WorkbookFile, WorkbookUnreadableError, Worksheet
+from adapters.formats.delimited.workbook_numbers import format_code, format_plain_number
 from adapters.formats.delimited.workbook_sheet import STRUCK, SheetReader, column_index
 
 
 class GridSheetReader(SheetReader):
     """A sheet reader that keeps number formats and the origin of merged cells."""
 
-    def __init__(self, book: WorkbookFile, sheet: Sheet, layout: DelimitedLayout, cells_max: int) -> None:
+    def __init__(self, book: WorkbookFile, sheet: Worksheet, layout: DelimitedLayout, cells_max: int) -> None:
         super().__init__(book, sheet, layout, cells_max)
         self._formats: dict[tuple[int, int], str] = {}
         self._numbers: set[tuple[int, int]] = set()
@@ -55,7 +55,7 @@ class GridSheetReader(SheetReader):
     def _number(self, number: str, show: Callable[[str], str], place: int, name: str) -> str:
         def show_and_note(digits: str) -> str:
             text = show(digits)
-            if text == plain(digits):
+            if text == format_plain_number(digits):
                 self._numbers.add((self._line, place))
             return text
 
@@ -66,7 +66,7 @@ class GridSheetReader(SheetReader):
         """Leave merged ranges to `build_rows`, which marks the covered cells."""
 
     def _build_cell(self, row: SheetRow, place: int) -> GridCell:
-        text = said_in(row.cells[place])
+        text = normalize_cell(row.cells[place])
         if not text:
             return EMPTY
         doubt = row.doubts.get(place) or row.doubts.get(-1)

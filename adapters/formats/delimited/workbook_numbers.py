@@ -23,17 +23,19 @@ _NAMED: Final = re.compile(r'((?:"[A-Za-z0-9_-]*"|\\[A-Za-z0-9_-]|-)+)(?:#*0|#+|
 _PIECE: Final = re.compile(r'"([^"]*)"|\\(.)|(.)')
 
 
-def shown_by(look: CellStyle, *, since_1904: bool) -> Callable[[str], str]:
+def choose_formatter(look: CellStyle, *, since_1904: bool) -> Callable[[str], str]:
     """Return the function that formats the numbers of a cell style as a date, code or plain number."""
     code = format_code(look)
     if is_date_format(code) or (not look.code and look.number in _JAPANESE_DATES):
         epoch = MAC_EPOCH if since_1904 else WINDOWS_EPOCH
         return lambda number: _day(number, epoch, is_duration=is_timedelta_format(code))
     if _CODE.fullmatch(code):
-        return lambda number: _as_code(plain(number), code)
+        return lambda number: _as_code(format_plain_number(number), code)
     if (named := _NAMED.fullmatch(code)) and (letters := _letters(named[1])):
-        return lambda number: f"{letters}{plain(number)}" if number.isdecimal() else plain(number)
-    return plain
+        return lambda number: (
+            f"{letters}{format_plain_number(number)}" if number.isdecimal() else format_plain_number(number)
+        )
+    return format_plain_number
 
 
 def format_code(look: CellStyle) -> str:
@@ -41,7 +43,7 @@ def format_code(look: CellStyle) -> str:
     return look.code or str(BUILTIN_FORMATS.get(look.number, "General"))
 
 
-def plain(number: str) -> str:
+def format_plain_number(number: str) -> str:
     """Format a stored number with all its digits, without an exponent or floating-point noise."""
     if number.isdecimal():
         return number.lstrip("0") or "0"
@@ -52,11 +54,11 @@ def _day(number: str, epoch: datetime, *, is_duration: bool) -> str:
     try:
         value = from_excel(float(number), epoch, timedelta=is_duration)
     except (OverflowError, ValueError):  # no day has this number
-        return plain(number)
+        return format_plain_number(number)
     return _show_datetime(value) if isinstance(value, datetime) else str(value)
 
 
-def show_iso_date(text: str) -> str:
+def format_iso_date(text: str) -> str:
     """Show a cell of type "d" like a date that is stored as a number. Any other text stays as it is."""
     try:
         value = datetime.fromisoformat(text)

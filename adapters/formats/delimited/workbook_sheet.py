@@ -1,7 +1,7 @@
 """Read the rows of one workbook sheet as a user sees them.
 
 The sheet's own metadata, such as its dimensions, is ignored: only filled cells count. A cell that looks
-different from what is stored gets a `Doubt`.
+different from what is stored gets a `CellDoubt`.
 """
 
 import re
@@ -13,34 +13,34 @@ from typing import Final
 
 from typing_extensions import override
 
+from adapters.formats.delimited.dialect import DELIMITERS
 from adapters.formats.delimited.layout import DelimitedLayout
-from adapters.formats.delimited.recognition import DELIMITERS
 from adapters.formats.delimited.rows import (
     SPLIT,
-    Doubt,
-    FileRefusedError,
+    CellDoubt,
+    FileRejectedError,
     SheetRow,
     check_limits,
-    taken_apart,
-    too_large,
+    report_too_large,
+    split_joined_row,
 )
 from adapters.formats.delimited.workbook_file import (
     DAMAGED,
     MAIN,
     CellStyle,
-    PartReader,
-    Sheet,
     WorkbookFile,
+    WorkbookPartReader,
     WorkbookUnreadableError,
+    Worksheet,
     parse_flag,
     parse_index,
-    unescaped,
+    unescape_text,
 )
-from adapters.formats.delimited.workbook_numbers import DIGITS_MAX, show_iso_date, shown_by
+from adapters.formats.delimited.workbook_numbers import DIGITS_MAX, choose_formatter, format_iso_date
 from canonical.problems import shortened
 
 STRUCK: Final = "struck"
-"""`Doubt.once` of a cell that is struck through."""
+"""`CellDoubt.once` of a cell that is struck through."""
 
 _CELL, _VALUE, _FORMULA, _ROW, _MERGED = (f"{MAIN} {name}" for name in ("c", "v", "f", "row", "mergeCell"))
 _INLINE: Final = f"{MAIN} is"
@@ -53,10 +53,10 @@ _POINTED: Final = re.compile(r"-?[1-9][0-9]{0,2}\.[0-9]{3}")
 _RANGE: Final = re.compile(r"([A-Z]{1,3})([0-9]{1,7}):([A-Z]{1,3})([0-9]{1,7})")
 
 
-class SheetReader(PartReader):
+class SheetReader(WorkbookPartReader):
     """A streaming reader of one sheet's cells. rows: the non-empty rows read so far."""
 
-    def __init__(self, book: WorkbookFile, sheet: Sheet, layout: DelimitedLayout, cells_max: int) -> None:
+    def __init__(self, book: WorkbookFile, sheet: Worksheet, layout: DelimitedLayout, cells_max: int) -> None:
         super().__init__()
         self.rows: list[SheetRow] = []
         self._sheet, self._layout, self._book = sheet, layout, book
@@ -64,14 +64,14 @@ class SheetReader(PartReader):
         self._held, self._cells_max = 0, cells_max
         self._merged: list[str] = []
         self._is_calculated = not book.asks_to_calculate
-        self._zeros: list[tuple[dict[int, Doubt], int, str]] = []
+        self._zeros: list[tuple[dict[int, CellDoubt], int, str]] = []
         self._cell: dict[str, str] = {}
         self._formula: str | None = None
         self._has_value = self._is_inline = False
         self._repeated = ""
         self._line = self._place = 0
         self._cells: list[str] = []
-        self._doubts: dict[int, Doubt] = {}
+        self._doubts: dict[int, CellDoubt] = {}
         self._exact: set[int] = set()
 
     @override
@@ -130,18 +130,20 @@ class SheetReader(PartReader):
         self._place, self._cells, self._doubts, self._exact = 0, [], {}, set()
         if parse_flag(attributes.get("hidden")) or _NO_HEIGHT.fullmatch(attributes.get("ht", "")):
             text = f"Row {self._line} {self._where} is hidden: show it if it is meant, or delete it."
-            self._doubts[-1] = Doubt(text)
+            self._doubts[-1] = CellDoubt(text)
 
     def _end_row(self) -> None:
         if len(self._cells) == 1:
-            self._cells = taken_apart(self._cells[0], self._layout, "".join(DELIMITERS))
+            self._cells = split_joined_row(self._cells[0], self._layout, "".join(DELIMITERS))
             if 0 in self._doubts and len(self._cells) > 1:
                 self._doubts = {-1: self._doubts[0]}
         if self._cells:
             check_limits(self._cells, self._line, self._layout)
             self.rows.append(SheetRow(self._line, self._cells, None, self._doubts, self._exact))
             if len(self.rows) > self._layout.limits.rows_max + self._layout.header:
-                raise FileRefusedError(too_large(f"more than {self._layout.limits.rows_max:,} rows", SPLIT))
+                raise FileRejectedError(
+                    report_too_large(f"more than {self._layout.limits.rows_max:,} rows", SPLIT)
+                )
 
     def _end_cell(self) -> None:
         name = self._cell.get("r")
@@ -152,7 +154,9 @@ class SheetReader(PartReader):
             return
         self._held += 1
         if self._held > self._cells_max:
-            raise FileRefusedError(too_large(f"a sheet of more than {self._cells_max:,} cells", SPLIT))
+            raise FileRejectedError(
+                report_too_large(f"a sheet of more than {self._cells_max:,} cells", SPLIT)
+            )
         missing = place - len(self._cells)
         if missing < 0 or place >= _COLUMNS_MAX:
             raise WorkbookUnreadableError(DAMAGED)
@@ -181,16 +185,16 @@ class SheetReader(PartReader):
         elif kind == "b":
             text = "TRUE" if parse_flag(text) else "FALSE"
         else:
-            text = show_iso_date(text) if kind == "d" else unescaped(text)
+            text = format_iso_date(text) if kind == "d" else unescape_text(text)
         if is_struck:
             said = f"The cell {name} {self._where} is struck through: delete the row, or take the line out."
-            self._doubts.setdefault(place, Doubt(said, once=STRUCK))
+            self._doubts.setdefault(place, CellDoubt(said, once=STRUCK))
         return text
 
     def _load_style(self, style: str) -> tuple[Callable[[str], str], bool]:
         """Return how a style shows numbers, and whether it strikes through. Undefined ones are plain."""
         look = self._find_style(style)
-        found = shown_by(look, since_1904=self._book.since_1904), look.is_struck
+        found = choose_formatter(look, since_1904=self._book.since_1904), look.is_struck
         if len(self._styles) <= len(self._book.looks):
             self._styles[style] = found
         return found
@@ -215,14 +219,14 @@ class SheetReader(PartReader):
 
     def _number(self, number: str, show: Callable[[str], str], place: int, name: str) -> str:
         if not number.isdecimal() and not _NUMBER.fullmatch(number):
-            return unescaped(number)  # a text whose writer left out the type: the mapping judges it
+            return unescape_text(number)  # a text whose writer left out the type: the mapping judges it
         text = show(number)
         if len(text) > DIGITS_MAX and abs(float(number)) >= 10**DIGITS_MAX:
             said = (
                 f"The cell {name} {self._where} has a number of more than {DIGITS_MAX} digits, which Excel "
             )
             said += "rounds: format the cell as text, and type all digits again."
-            self._doubts[place] = Doubt(said, hides=True)
+            self._doubts[place] = CellDoubt(said, hides=True)
         elif _POINTED.fullmatch(text):
             self._exact.add(place)
         return text
@@ -231,9 +235,9 @@ class SheetReader(PartReader):
     def _where(self) -> str:
         return f'of the sheet "{self._sheet.name}"'
 
-    def _uncalculated(self, name: str) -> Doubt:
+    def _uncalculated(self, name: str) -> CellDoubt:
         said = f"The cell {name} {self._where} has a formula that was never calculated"
-        return Doubt(f"{said}: open the file in Excel, save it, and send it again.", hides=True)
+        return CellDoubt(f"{said}: open the file in Excel, save it, and send it again.", hides=True)
 
     def _parse_merged(self) -> Iterator[tuple[str, ...]]:
         """Yield the first column, top row, last column and bottom row of each merged range."""
@@ -259,7 +263,7 @@ class SheetReader(PartReader):
             if row is None or not text:
                 continue
             said = f"The cell {first}{top} {self._where} is merged with others"
-            doubt = Doubt(f"{said}: take them apart, and give each its own value.", spans=True)
+            doubt = CellDoubt(f"{said}: take them apart, and give each its own value.", spans=True)
             if last != first and text.replace(".", "", 1).isdecimal():
                 row.doubts.setdefault(place, replace(doubt, spans=False))
             for each in (rows[line] for line in below):

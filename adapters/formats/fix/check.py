@@ -12,7 +12,7 @@ from functools import cached_property
 from adapters.format import Fields, Value
 from adapters.formats.fix.conditional_rules import NO_RULES, RULES, LevelRules
 from adapters.formats.fix.dictionary import DictionaryLevel, FieldOrGroup, FixDictionary
-from adapters.formats.fix.field_types import wording
+from adapters.formats.fix.field_types import describe_type
 from adapters.formats.fix.text import is_text
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
 
@@ -39,8 +39,13 @@ class CappedProblems:
         """Record one problem, escaping and shortening its texts, which may contain any bytes."""
         if len(self._found) >= PROBLEMS_PER_MESSAGE_MAX:
             return
-        place, said = printable(field)[:_PLACE_CHARACTERS_MAX], printable(text)[:_TEXT_CHARACTERS_MAX]
-        self._found.append(Problem(field=place, value=shortened(printable(value)), rule=rule, text=said))
+        place, said = (
+            escape_unprintable(field)[:_PLACE_CHARACTERS_MAX],
+            escape_unprintable(text)[:_TEXT_CHARACTERS_MAX],
+        )
+        self._found.append(
+            Problem(field=place, value=shortened(escape_unprintable(value)), rule=rule, text=said)
+        )
 
     def problems(self) -> tuple[Problem, ...]:
         """Return the recorded problems in the order in which they were found."""
@@ -56,7 +61,7 @@ class FixFindings:
     objections: CappedProblems = field(default_factory=CappedProblems)
 
 
-def printable(value: str) -> str:
+def escape_unprintable(value: str) -> str:
     """Escape control characters and undecodable bytes in hexadecimal, and cut off a very long text."""
     start = value[: _TEXT_CHARACTERS_MAX + 1]  # a megabyte of garbage is not worth rewriting
     return _UNPRINTABLE.sub(lambda found: f"\\x{ord(found[0]) & 0xFF:02x}", start)
@@ -124,7 +129,7 @@ class _Checker:
                 self.check(entry, member.group, inside, f"{place}{tag}[{number}]/")
 
     def _check_rules(self, fields: Fields, rules: LevelRules, place: str) -> None:
-        for reason, tags in rules.missing(fields):
+        for reason, tags in rules.find_missing(fields):
             wanted = " or ".join(map(self._dictionary.label, tags))
             self._findings.add(place + tags[0], "", Rule.REQUIRED, f"{wanted} is required {reason}: send it")
 
@@ -141,7 +146,7 @@ class _Checker:
             more = " …" if len(member.codes) > _CODES_SHOWN_MAX else ""
             self._findings.add(field, value, Rule.UNKNOWN_CODE, f"{label} must be one of {codes}{more}")
         else:
-            self._findings.add(field, value, Rule.MALFORMED, f"{label} must be {wording(member.type)}")
+            self._findings.add(field, value, Rule.MALFORMED, f"{label} must be {describe_type(member.type)}")
 
     def _stranger(self, tag: str, content: Value, place: str) -> None:
         """A tag that this level does not know: the client's own, one of another level, or of no level."""
@@ -194,10 +199,10 @@ def _check_text(fields: Fields, level: DictionaryLevel, place: str, findings: Ca
                 group = member.group if member and member.group else level
                 _check_text(entry, group, f"{place}{tag}[{number}]/", findings)
         elif isinstance(value, str) and not is_text(value) and (member is None or not _is_binary(member)):
-            encoded = member is not None and member.encoded
+            encoded = member is not None and member.is_encoded
             text = _NOT_IN_NAMED_SET if encoded else _NOT_IN_SESSION_SET
             findings.add(place + tag, value, Rule.UNDECODABLE, text)
 
 
 def _is_binary(member: FieldOrGroup) -> bool:
-    return member.type in ("DATA", "XMLDATA") and not member.encoded
+    return member.type in ("DATA", "XMLDATA") and not member.is_encoded

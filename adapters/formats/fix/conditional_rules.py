@@ -13,7 +13,7 @@ ANY: frozenset[str] = frozenset()  # every value
 
 
 @dataclass(frozen=True, slots=True)
-class Needs:
+class RequiredTagsRule:
     """A "required if" rule: a message or group entry that matches `when` must also have `tags`.
 
     group: the level, as a path of count tags: "" the message, "78" each allocation, "78/85" each delivery.
@@ -26,7 +26,7 @@ class Needs:
     tags: tuple[str, ...]
     reason: str
 
-    def missing(self, fields: Fields) -> Iterator[tuple[str, tuple[str, ...]]]:
+    def find_missing(self, fields: Fields) -> Iterator[tuple[str, tuple[str, ...]]]:
         """Yield the reason and the acceptable tags for each requirement that `fields` misses."""
         for tag, values in self.when.items():
             if tag not in fields or (values and fields[tag] not in values):
@@ -45,20 +45,20 @@ class LevelRules:
     tag that triggers it. inside: count tag -> the rules for that group's entries.
     """
 
-    constant: tuple[Needs, ...]
+    constant: tuple[RequiredTagsRule, ...]
     always: frozenset[str]
-    conditional: tuple[tuple[str, Needs], ...]
+    conditional: tuple[tuple[str, RequiredTagsRule], ...]
     inside: Mapping[str, "LevelRules"]
 
-    def missing(self, fields: Fields) -> list[tuple[str, tuple[str, ...]]]:
+    def find_missing(self, fields: Fields) -> list[tuple[str, tuple[str, ...]]]:
         """Return the reason and the acceptable tags for each requirement that `fields` misses."""
         called = [rule for tag, rule in self.conditional if tag in fields]
         if not self.always <= fields.keys():
             called += self.constant
-        return [found for rule in called for found in rule.missing(fields)]
+        return [found for rule in called for found in rule.find_missing(fields)]
 
 
-def arranged(rules: Iterable[Needs], group: str = "") -> LevelRules:
+def build_level_rules(rules: Iterable[RequiredTagsRule], group: str = "") -> LevelRules:
     """Index the rules for the level `group` and, recursively, for the groups inside it."""
     found = tuple(rules)
     here = [rule for rule in found if rule.group == group]
@@ -69,7 +69,7 @@ def arranged(rules: Iterable[Needs], group: str = "") -> LevelRules:
         constant,
         frozenset(tag for rule in constant for tag in rule.tags),
         tuple((next(iter(rule.when)), rule) for rule in here if rule.when),
-        {tag: arranged(found, start + tag) for tag in sorted(inside) if tag},
+        {tag: build_level_rules(found, start + tag) for tag in sorted(inside) if tag},
     )
 
 
@@ -78,73 +78,81 @@ def _codes(codes: str) -> frozenset[str]:
 
 
 _IDENTIFIED = (
-    Needs("", {"48": ANY}, ("22",), "where SecurityID (48) is sent, to say what kind of code it is"),
+    RequiredTagsRule(
+        "", {"48": ANY}, ("22",), "where SecurityID (48) is sent, to say what kind of code it is"
+    ),
 )
 
 _ORDERS = (
-    Needs("", {"857": _codes("1")}, ("73",), "where AllocNoOrdersType (857) is 1"),
-    Needs("73", {}, ("11",), 'in each order ("MANUAL" where there was none)'),
+    RequiredTagsRule("", {"857": _codes("1")}, ("73",), "where AllocNoOrdersType (857) is 1"),
+    RequiredTagsRule("73", {}, ("11",), 'in each order ("MANUAL" where there was none)'),
 )
 
 _BLOCK = (
-    Needs("", {"196": ANY}, ("197",), "where AllocLinkID (196) is sent"),
-    Needs("", {"893": _codes("N")}, ("892",), "where further fragments follow (893=N)"),
-    Needs("124", {}, ("32", "31"), "in each execution"),
-    Needs("78", {}, ("79", "80"), "in each allocation"),
-    Needs("78", {"119": ANY}, ("120",), "where SettlCurrAmt (119) is sent"),
-    Needs("78", {"737": ANY}, ("736",), "where AllocSettlCurrAmt (737) is sent"),
-    Needs("78", {"736": ANY}, ("737",), "where AllocSettlCurrency (736) is sent"),
-    Needs("78", {"12": ANY}, ("13",), "where Commission (12) is sent"),
-    Needs("78/136", {}, ("137", "139"), "in each fee"),
+    RequiredTagsRule("", {"196": ANY}, ("197",), "where AllocLinkID (196) is sent"),
+    RequiredTagsRule("", {"893": _codes("N")}, ("892",), "where further fragments follow (893=N)"),
+    RequiredTagsRule("124", {}, ("32", "31"), "in each execution"),
+    RequiredTagsRule("78", {}, ("79", "80"), "in each allocation"),
+    RequiredTagsRule("78", {"119": ANY}, ("120",), "where SettlCurrAmt (119) is sent"),
+    RequiredTagsRule("78", {"737": ANY}, ("736",), "where AllocSettlCurrAmt (737) is sent"),
+    RequiredTagsRule("78", {"736": ANY}, ("737",), "where AllocSettlCurrency (736) is sent"),
+    RequiredTagsRule("78", {"12": ANY}, ("13",), "where Commission (12) is sent"),
+    RequiredTagsRule("78/136", {}, ("137", "139"), "in each fee"),
 )
 
 
-def _settlement(group: str) -> tuple[Needs, ...]:
+def _settlement(group: str) -> tuple[RequiredTagsRule, ...]:
     """Settlement instructions (component SettlInstructionsData) of the level `group`."""
     inside = f"{group}/" if group else ""
     return (
-        Needs(group, {"780": _codes("2")}, ("172", "85"), "where the instructions are given in full (780=2)"),
-        Needs(
+        RequiredTagsRule(
+            group, {"780": _codes("2")}, ("172", "85"), "where the instructions are given in full (780=2)"
+        ),
+        RequiredTagsRule(
             group,
             {"780": _codes("3")},
             ("169", "170"),
             "where a standing-instruction database is named (780=3)",
         ),
-        Needs(f"{inside}85", {}, ("165", "787"), "in each delivery instruction"),
-        Needs(f"{inside}85/781", {}, ("782", "783", "784"), "in each settlement party"),
-        Needs(f"{inside}85/781/801", {}, ("785", "786"), "in each settlement party's sub-identifier"),
+        RequiredTagsRule(f"{inside}85", {}, ("165", "787"), "in each delivery instruction"),
+        RequiredTagsRule(f"{inside}85/781", {}, ("782", "783", "784"), "in each settlement party"),
+        RequiredTagsRule(
+            f"{inside}85/781/801", {}, ("785", "786"), "in each settlement party's sub-identifier"
+        ),
     )
 
 
-def _acknowledged(kind: str, to_intermediary: str) -> tuple[Needs, ...]:
+def _acknowledged(kind: str, to_intermediary: str) -> tuple[RequiredTagsRule, ...]:
     """Rules of P and AT, which name the kind of the message that they answer in the tag `kind`."""
     return (
-        Needs("", {"87": _codes("1")}, ("88",), "where the block is rejected (87=1)"),
-        Needs("", {"87": _codes("2")}, ("88|78",), "where accounts are rejected (87=2)"),
-        Needs(
+        RequiredTagsRule("", {"87": _codes("1")}, ("88",), "where the block is rejected (87=1)"),
+        RequiredTagsRule("", {"87": _codes("2")}, ("88|78",), "where accounts are rejected (87=2)"),
+        RequiredTagsRule(
             "",
             {kind: _codes(to_intermediary)},
             ("808",),
             f"where the request goes to an intermediary ({kind}=8)",
         ),
-        Needs("78", {}, ("79", "776"), "in each account that is listed"),
+        RequiredTagsRule("78", {}, ("79", "776"), "in each account that is listed"),
     )
 
 
-_NEEDS: Mapping[str, tuple[Needs, ...]] = {
+_NEEDS: Mapping[str, tuple[RequiredTagsRule, ...]] = {
     "8": _IDENTIFIED,
     "AE": _IDENTIFIED,
     "J": (
-        Needs(
+        RequiredTagsRule(
             "",
             {"71": _codes("1 2")},
             ("72", "796"),
             "where an instruction is replaced or cancelled (71=1, 71=2)",
         ),
-        Needs(
+        RequiredTagsRule(
             "", {"71": _codes("0 1"), "626": _codes("1 2 8")}, ("78",), "except for cancel and ready-to-book"
         ),
-        Needs("", {"626": _codes("8")}, ("808",), "where the request goes to an intermediary (626=8)"),
+        RequiredTagsRule(
+            "", {"626": _codes("8")}, ("808",), "where the request goes to an intermediary (626=8)"
+        ),
         *_IDENTIFIED,
         *_ORDERS,
         *_BLOCK,
@@ -152,20 +160,22 @@ _NEEDS: Mapping[str, tuple[Needs, ...]] = {
     ),
     "P": _acknowledged("626", "8"),
     "AS": (
-        Needs(
+        RequiredTagsRule(
             "",
             {"71": _codes("1 2")},
             ("795", "796", "72"),
             "where a report is replaced or cancelled (71=1, 71=2)",
         ),
-        Needs(
+        RequiredTagsRule(
             "",
             {"71": _codes("0 1"), "794": _codes("3 4 8")},
             ("78",),
             "except for cancel and warehouse recap",
         ),
-        Needs("", {"87": _codes("1")}, ("88",), "where the block is rejected (87=1)"),
-        Needs("", {"794": _codes("8")}, ("808",), "where the request goes to an intermediary (794=8)"),
+        RequiredTagsRule("", {"87": _codes("1")}, ("88",), "where the block is rejected (87=1)"),
+        RequiredTagsRule(
+            "", {"794": _codes("8")}, ("808",), "where the request goes to an intermediary (794=8)"
+        ),
         *_IDENTIFIED,
         *_ORDERS,
         *_BLOCK,
@@ -173,21 +183,23 @@ _NEEDS: Mapping[str, tuple[Needs, ...]] = {
     ),
     "AT": _acknowledged("794", "8"),
     "AK": (
-        Needs(
+        RequiredTagsRule(
             "",
             {"666": _codes("1 2")},
             ("772",),
             "where a confirmation is replaced or cancelled (666=1, 666=2)",
         ),
-        Needs("", {"119": ANY}, ("120",), "where SettlCurrAmt (119) is sent"),
-        Needs("", {"12": ANY}, ("13",), "where Commission (12) is sent"),
-        Needs("73", {}, ("11",), 'in each order ("MANUAL" where there was none)'),
-        Needs("136", {}, ("137", "139"), "in each fee"),
+        RequiredTagsRule("", {"119": ANY}, ("120",), "where SettlCurrAmt (119) is sent"),
+        RequiredTagsRule("", {"12": ANY}, ("13",), "where Commission (12) is sent"),
+        RequiredTagsRule("73", {}, ("11",), 'in each order ("MANUAL" where there was none)'),
+        RequiredTagsRule("136", {}, ("137", "139"), "in each fee"),
         *_IDENTIFIED,
         *_settlement(""),
     ),
-    "AU": (Needs("", {"940": _codes("2")}, ("774",), "where the confirmation is rejected (940=2)"),),
+    "AU": (
+        RequiredTagsRule("", {"940": _codes("2")}, ("774",), "where the confirmation is rejected (940=2)"),
+    ),
 }
 
-RULES: Mapping[str, LevelRules] = {message: arranged(needs) for message, needs in _NEEDS.items()}
-NO_RULES = arranged(())
+RULES: Mapping[str, LevelRules] = {message: build_level_rules(needs) for message, needs in _NEEDS.items()}
+NO_RULES = build_level_rules(())

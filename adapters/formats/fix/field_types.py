@@ -17,7 +17,7 @@ _TIMESTAMP_REST = re.compile("-" + _DAY_TIME)
 _WEEK = re.compile(r"w[1-5]")
 
 
-def check_of(kind: str, codes: frozenset[str], version: str) -> Check:
+def build_check(kind: str, codes: frozenset[str], version: str) -> Check:
     """Build the value check for a FIX field of type `kind`, limited to `codes` if there are any."""
     if codes and kind in _SEVERAL_CODES:
         return lambda value: bool(value) and codes.issuperset(value.split(" "))
@@ -28,7 +28,7 @@ def check_of(kind: str, codes: frozenset[str], version: str) -> Check:
     return _CHECKS.get(kind, bool)
 
 
-def wording(kind: str) -> str:
+def describe_type(kind: str) -> str:
     """Describe the values of a FIX data type for an error message, such as "a whole number"."""
     return _WORDINGS.get(kind, "a text")
 

@@ -17,9 +17,9 @@ from operator import itemgetter
 from adapters.fix_checksum import checksum
 from adapters.format import Fields, Value
 from adapters.formats.fix.check import CappedProblems, FixFindings
+from adapters.formats.fix.custom_group_starts import Pair, fix_entry_starts
 from adapters.formats.fix.dictionary import FRAMING, DictionaryLevel, FixDictionary
-from adapters.formats.fix.own_starts import Pair, started_by_group
-from adapters.formats.fix.text import DEFAULT_CHARSET, charset_named, expected, from_bytes
+from adapters.formats.fix.text import DEFAULT_CHARSET, decode_with_fallback, from_bytes, resolve_charset
 from canonical.problems import Rule
 
 MESSAGE_BYTES_MAX = 1 << 20
@@ -37,7 +37,7 @@ _TWICE = "the field occurs twice: send it once"
 _NO_ENTRY = "no entry follows: put the fields of the group behind this count, entry by entry"
 
 
-def pairs_of(
+def split_pairs(
     raw: bytes, dictionary: FixDictionary, charset: str, notes: FixFindings
 ) -> tuple[list[Pair], bool]:
     """Split a non-empty FIX message into its tags and values; also return whether all are ASCII."""
@@ -73,7 +73,9 @@ class _Cutter:
             end = raw.find(SOH, at)
             end = end if end >= 0 else len(raw)
             tag, sign, value = raw[at:end].partition(b"=")
-            pairs.append((from_bytes(tag, "UTF-8"), sign.decode(), expected(value, self._charset)))
+            pairs.append(
+                (from_bytes(tag, "UTF-8"), sign.decode(), decode_with_fallback(value, self._charset))
+            )
             at = end + 1
             self._note(*pairs[-1])
             data_tag = self._dictionary.data_of.get(pairs[-1][0])
@@ -83,7 +85,7 @@ class _Cutter:
 
     def _note(self, tag: str, _: str, value: str) -> None:
         if tag == "347":
-            self._encoded = charset_named(value)
+            self._encoded = resolve_charset(value)
         if tag in self._dictionary.data_tags:
             text = "data must follow directly after its length field, and be as long as that says: send both"
             self._notes.objections.add(tag, value, Rule.STRUCTURE, text)
@@ -106,11 +108,11 @@ class _Cutter:
     def _text(self, tag: str, data: bytes) -> str:
         if tag not in self._dictionary.encoded_tags:
             return from_bytes(data, "UTF-8")
-        return from_bytes(data, self._encoded) if self._encoded else expected(data, self._charset)
+        return from_bytes(data, self._encoded) if self._encoded else decode_with_fallback(data, self._charset)
 
 
 @dataclass(frozen=True, slots=True)
-class Scanned:
+class ScannedMessage:
     """A FIX message, parsed as far as possible.
 
     message: the value of tag 35, or empty. fields: all but the framing tags 8, 9, 35 and 10. plain: all text
@@ -130,15 +132,15 @@ def scan(
     begin_string: str,
     notes: FixFindings,
     charset: str = DEFAULT_CHARSET,
-) -> Scanned:
+) -> ScannedMessage:
     """Parse `raw` as one FIX message, adding problems in its bytes, framing and groups to `notes`."""
     raw = raw.strip(_LINE_ENDS)  # of a file; none belongs to a message
     if not raw:
         notes.problems.add("8", "", Rule.EMPTY, "nothing was sent: send one FIX message")
-        return Scanned("", {}, plain=True, whole=False)
+        return ScannedMessage("", {}, plain=True, whole=False)
     if len(raw) > MESSAGE_BYTES_MAX or raw.count(SOH) > FIELDS_MAX:
         return _answerable(raw, dictionary, begin_string, notes, charset)
-    pairs, plain = pairs_of(raw, dictionary, charset, notes)
+    pairs, plain = split_pairs(raw, dictionary, charset, notes)
     tags = list(map(itemgetter(0), pairs))
     _cut_after_trailer(pairs, tags, notes.problems)
     _check_framing(raw, pairs, begin_string, notes.problems)
@@ -146,9 +148,9 @@ def scan(
     known = message in dictionary.messages()  # of an unknown one the groups are unknown too
     level = dictionary.message(message)
     notes_of_groups = notes if known else FixFindings()
-    pairs = _behind_counts(started_by_group(pairs, level), level, notes_of_groups.doubts)
+    pairs = _behind_counts(fix_entry_starts(pairs, level), level, notes_of_groups.doubts)
     fields = _Tree(pairs, notes_of_groups).read(level)
-    return Scanned(message, fields, plain)
+    return ScannedMessage(message, fields, plain)
 
 
 def _behind_counts(pairs: list[Pair], level: DictionaryLevel, doubts: CappedProblems) -> list[Pair]:
@@ -184,7 +186,7 @@ def _tags_within(group: DictionaryLevel) -> set[str]:
 
 def _answerable(
     raw: bytes, dictionary: FixDictionary, begin: str, notes: FixFindings, charset: str
-) -> Scanned:
+) -> ScannedMessage:
     text = (
         f"the message has {len(raw)} bytes in {raw.count(SOH)} fields; at most {MESSAGE_BYTES_MAX} bytes in "
         f"{FIELDS_MAX} fields are read: split it (892 TotNoAllocs, 893 LastFragment)"

@@ -7,8 +7,8 @@ from typing import Any, ClassVar, Literal
 
 from typing_extensions import override
 
-from adapters.format import Decoded, Format, FormatSettings
-from adapters.formats.fix.dictionary import FixDictionary, installed, load
+from adapters.format import Format, FormatSettings, NativeMessage
+from adapters.formats.fix.dictionary import FixDictionary, get_installed_path, load
 from adapters.formats.fix.format import FixFormat
 from adapters.formats.fix.text import DEFAULT_CHARSET
 
@@ -51,17 +51,17 @@ class FixSettings(FormatSettings):
         if meant != self.begin_string:
             raise ValueError(f"its mapping is for {meant}: give begin_string, or name other mappings")
         version, number = _APPLICATION.get(self.begin_string, (self.begin_string, ""))
-        dictionary = load(self.data_dictionary or installed(version))
+        dictionary = load(self.data_dictionary or get_installed_path(version))
         is_standard = self.data_dictionary is None and not message.startswith("U")
         if is_standard and message not in dictionary.messages():
             raise ValueError(f"{version} has no such message: use mappings for that version")
         encodes = DEFAULT_CHARSET if self.in_session else self.charset  # the session writes it anew
         if number and not self.in_session:
-            return SelfTold(number, dictionary, self.begin_string, self.charset)
+            return ApplVerIdFormat(number, dictionary, self.begin_string, self.charset)
         return FixFormat(dictionary, self.begin_string, expects=self.charset, encodes=encodes, in_order=True)
 
 
-class SelfTold(FixFormat):
+class ApplVerIdFormat(FixFormat):
     """A FIXT codec that writes ApplVerID (1128) into each message, for use without a logon."""
 
     def __init__(self, number: str, dictionary: FixDictionary, begin_string: str, charset: str) -> None:
@@ -69,6 +69,6 @@ class SelfTold(FixFormat):
         self._number = number
 
     @override
-    def encode(self, messages: Sequence[Decoded]) -> bytes:
+    def encode(self, messages: Sequence[NativeMessage]) -> bytes:
         told = {"1128": self._number}
         return super().encode([replace(message, fields={**told, **message.fields}) for message in messages])

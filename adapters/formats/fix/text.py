@@ -8,7 +8,7 @@ import re
 from functools import lru_cache
 
 from adapters import windows_jis
-from adapters.characters import codec_named
+from adapters.charsets import find_codec
 
 CHARSETS: dict[str, tuple[str, ...]] = {  # tag 347 -> codecs, the plainest that can say the text is used
     "UTF-8": ("utf-8",),
@@ -48,7 +48,7 @@ _NO_TEXT = re.compile(f"[\ud800-\udfff{_ESCAPE}]")
 
 
 @lru_cache(256)
-def charset_named(name: str) -> str:
+def resolve_charset(name: str) -> str:
     """Resolve a sender's name for a character set to a key of CHARSETS, or else to a Python codec.
 
     Return an empty string for an unknown name.
@@ -60,11 +60,11 @@ def charset_named(name: str) -> str:
     alias = _ALIASES.get("".join(filter(str.isalnum, name.lower())))
     if alias is not None:
         return alias
-    codec = codec_named(name[:_NAME_CHARACTERS_MAX])
+    codec = find_codec(name[:_NAME_CHARACTERS_MAX])
     return _BY_CODEC.get(codec, codec)
 
 
-def expected(data: bytes, charset: str) -> str:
+def decode_with_fallback(data: bytes, charset: str) -> str:
     """Decode bytes as UTF-8, or failing that in `charset`, the sender's usual character set."""
     text = from_bytes(data, DEFAULT_CHARSET)
     if charset == DEFAULT_CHARSET or is_text(text):
@@ -87,7 +87,7 @@ def from_bytes(data: bytes, charset: str) -> str:
 
 
 def to_bytes(text: str, charset: str) -> bytes:
-    """Encode a text in `charset`. Asserts that this is possible: see `can_say`."""
+    """Encode a text in `charset`. Asserts that this is possible: see `can_encode`."""
     if _ESCAPE in text:
         return text.encode("utf-8", "surrogateescape")  # no text: bytes that were kept
     for codec in _codecs(charset):
@@ -100,7 +100,7 @@ def to_bytes(text: str, charset: str) -> bytes:
     raise AssertionError(f"{charset} cannot say a text that was given to the FIX encoder")
 
 
-def can_say(text: str, charset: str) -> bool:
+def can_encode(text: str, charset: str) -> bool:
     """Return whether every character of `text` exists in `charset`."""
     for codec in _codecs(charset):
         try:
@@ -111,9 +111,9 @@ def can_say(text: str, charset: str) -> bool:
     return False
 
 
-def sayable(text: str, charset: str) -> str:
+def make_encodable(text: str, charset: str) -> str:
     """Replace control characters, and characters that `charset` lacks, with "?"."""
-    return "".join(sign if sign >= " " and can_say(sign, charset) else "?" for sign in text)
+    return "".join(sign if sign >= " " and can_encode(sign, charset) else "?" for sign in text)
 
 
 def _codecs(charset: str) -> tuple[str, ...]:

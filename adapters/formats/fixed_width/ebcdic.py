@@ -36,7 +36,7 @@ class _Page:
     of_double: Mapping[str, bytes]
 
 
-def decoded(raw: bytes, encoding: str) -> str:
+def decode_field(raw: bytes, encoding: str) -> str:
     """Decode a field's bytes in EBCDIC or any Python codec. Raises UnicodeDecodeError."""
     if encoding not in PAGES:
         return raw.decode(encoding)
@@ -48,7 +48,7 @@ def decoded(raw: bytes, encoding: str) -> str:
     return text + _singles(raw[end:], page, encoding)
 
 
-def encoded(text: str, encoding: str) -> bytes:
+def encode_field(text: str, encoding: str) -> bytes:
     """Encode a text in EBCDIC or any Python codec, with ? for characters that it lacks."""
     if encoding not in PAGES:
         return text.encode(encoding, "replace")

@@ -1,8 +1,8 @@
 """The codec of fixed-width files: records of one length, with optional line ends, header and trailer.
 
-Decoded.fields is {"@line": …, "header": {field: text}, "trailer": {…}, field: text, …} for a single detail.
-With `group_by` the details of one group are one message: the grouping fields are at the top, and each whole
-detail is under "rows". If the layout has parent records, each parent and the details after it are one
+NativeMessage.fields is {"@line": …, "header": {field: text}, "trailer": {…}, field: text, …} for a single
+detail. With `group_by` the details of one group are one message: the grouping fields are at the top, and each
+whole detail is under "rows". If the layout has parent records, each parent and the details after it are one
 message, with the parent's fields at the top.
 
 A bad field invalidates only its own message. The whole file is rejected if records may be missing or shifted:
@@ -19,11 +19,18 @@ from typing import Final
 
 from adapters.bounded_problem import build_problem
 from adapters.control_totals import parse_summand
-from adapters.format import Decoded, Fields
-from adapters.formats.fixed_width.ebcdic import decoded, encoded
-from adapters.formats.fixed_width.layout import LINE, ROWS, FieldOfRecord, FixedWidthLayout, Record, Role
-from adapters.formats.fixed_width.moved import MOVED, moved
-from adapters.formats.fixed_width.values import said, written
+from adapters.format import Fields, NativeMessage
+from adapters.formats.fixed_width.ebcdic import decode_field, encode_field
+from adapters.formats.fixed_width.layout import (
+    LINE,
+    ROWS,
+    FieldOfRecord,
+    FixedWidthLayout,
+    RecordLayout,
+    Role,
+)
+from adapters.formats.fixed_width.shifted_numbers import SHIFTED, find_shifted
+from adapters.formats.fixed_width.values import format_field, parse_field
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
 
 WHOLE_FILE = "file"
@@ -41,7 +48,7 @@ _DIGITS: Final = ("number", "zoned")
 
 
 @dataclass(slots=True)
-class RecordRead:
+class ParsedRecord:
     """One parsed record of a fixed-width file, with its number and the problems in its fields."""
 
     number: int
@@ -50,7 +57,7 @@ class RecordRead:
     problems: list[Problem] = field(default_factory=list)
 
 
-class RecordsRefusedError(Exception):
+class RecordsRejectedError(Exception):
     """A whole fixed-width file is unusable. Never leaves the format."""
 
     def __init__(self, rule: Rule, text: str, line: int | None = None) -> None:
@@ -58,13 +65,13 @@ class RecordsRefusedError(Exception):
         self.problem = build_problem(field=WHOLE_FILE, rule=rule, text=text, line=line)
 
 
-class FixedWidth:
+class FixedWidthFormat:
     """The codec of fixed-width files of one layout."""
 
     def __init__(self, layout: FixedWidthLayout) -> None:
         self._layout = layout
         self._starts: dict[Role, bytes] = {
-            record.role: encoded(record.starts, layout.encoding) for record in layout.records
+            record.role: encode_field(record.starts, layout.encoding) for record in layout.records
         }
         self._places: dict[Role, list[tuple[FieldOfRecord, int]]] = {
             record.role: record.places() for record in layout.records
@@ -75,18 +82,18 @@ class FixedWidth:
         self._line_ends = (*_LINE_ENDS, *(_LINE_ENDS_OF_MAINFRAMES if layout.is_ebcdic else ()))
         self._line_end = re.compile(b"|".join(map(re.escape, self._line_ends)))
 
-    def decode(self, raw: bytes) -> tuple[Decoded, ...]:
+    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode a message per detail or group of details; a rejected file gives one without fields."""
         try:
             return tuple(self._messages(self._read_all(self._cut(raw), 1)))
-        except RecordsRefusedError as refused:
-            return (Decoded(self._layout.name, {}, (refused.problem,)),)
+        except RecordsRejectedError as refused:
+            return (NativeMessage(self._layout.name, {}, (refused.problem,)),)
 
-    def encode(self, messages: Sequence[Decoded]) -> bytes:
+    def encode(self, messages: Sequence[NativeMessage]) -> bytes:
         """Encode messages as a file with header and trailer, computing the counts and totals."""
-        return b"".join(self._bytes(record, fields)[0] for record, fields in self._going_out(messages))
+        return b"".join(self._bytes(record, fields)[0] for record, fields in self._list_outgoing(messages))
 
-    def losses(self, messages: Sequence[Decoded]) -> list[Problem]:
+    def losses(self, messages: Sequence[NativeMessage]) -> list[Problem]:
         """Return a problem for each value that is too wide for its field or cannot be encoded."""
         return [
             build_problem(
@@ -96,28 +103,28 @@ class FixedWidth:
                 text="The field cannot hold this value; make it wider in the layout.",
                 line=number,
             )
-            for number, (record, fields) in enumerate(self._going_out(messages), start=1)
+            for number, (record, fields) in enumerate(self._list_outgoing(messages), start=1)
             for name, value in self._bytes(record, fields)[1]
         ]
 
     def _cut(self, raw: bytes) -> list[bytes]:
-        """Split a file into records. Raises RecordsRefusedError if that is impossible."""
+        """Split a file into records. Raises RecordsRejectedError if that is impossible."""
         layout, size = self._layout, self._layout.record_bytes
         if len(raw) > layout.bytes_max:
             text = f"The file has {len(raw):,} bytes, and the limit is {layout.bytes_max:,}: split it."
-            raise RecordsRefusedError(Rule.TOO_LARGE, text)
+            raise RecordsRejectedError(Rule.TOO_LARGE, text)
         raw = self._unmarked(raw)
         if not self._is_binary or len(raw) % size == 1:
             raw = raw.removesuffix(DOS_END_OF_FILE)
         if not raw.strip():
-            raise RecordsRefusedError(Rule.EMPTY, NOTHING)
+            raise RecordsRejectedError(Rule.EMPTY, NOTHING)
         found = self._whole(raw)
         if found is None or (len(found[-1]) < size and self._is_trimmed(raw)):
             found = self._lines(raw)
         wrong = next((number for number, record in enumerate(found, start=1) if len(record) != size), None)
         if wrong is not None:
             text = f"Record {wrong} has {len(found[wrong - 1])} bytes; each must have {size}."
-            raise RecordsRefusedError(Rule.STRUCTURE, text, wrong)
+            raise RecordsRejectedError(Rule.STRUCTURE, text, wrong)
         return found
 
     def _unmarked(self, raw: bytes) -> bytes:
@@ -129,7 +136,7 @@ class FixedWidth:
             return raw.decode(encoding).encode(self._layout.encoding)
         except UnicodeError as error:
             text = f"The file has characters that its mapping does not: save it in {self._layout.encoding}."
-            raise RecordsRefusedError(Rule.UNDECODABLE, text) from error
+            raise RecordsRejectedError(Rule.UNDECODABLE, text) from error
 
     def _is_trimmed(self, raw: bytes) -> bool:
         """Return whether a short last record lacks only spaces, or a trailer would reveal a cut."""
@@ -138,7 +145,7 @@ class FixedWidth:
 
     def _lines(self, raw: bytes) -> list[bytes]:
         """The records of a file in which an editor has cut or added spaces, or empty lines at the end."""
-        size, space = self._layout.record_bytes, encoded(" ", self._layout.encoding)
+        size, space = self._layout.record_bytes, encode_field(" ", self._layout.encoding)
         lines = [line for line in self._line_end.split(raw) if line]
         while lines and not lines[-1].strip(space):
             lines.pop()
@@ -156,33 +163,33 @@ class FixedWidth:
                 return [raw[at : at + size] for at in starts]
         return None
 
-    def _read_all(self, records: Sequence[bytes], first: int) -> list[RecordRead]:
+    def _read_all(self, records: Sequence[bytes], first: int) -> list[ParsedRecord]:
         """Records that follow one another. first: the number of the first."""
         reads = [self._read(record, number) for number, record in enumerate(records, start=first)]
         for role, places in self._places.items():
             alike = [at for at, read in enumerate(reads) if read.role == role]
             for kind, start in (place for place in places if place[0].kind in _DIGITS):
                 cells = [records[at][start : start + kind.bytes] for at in alike]
-                for place in moved(cells, kind, self._layout.encoding):
-                    self._spoil(reads[alike[place]], kind, cells[place], MOVED)
+                for place in find_shifted(cells, kind, self._layout.encoding):
+                    self._spoil(reads[alike[place]], kind, cells[place], SHIFTED)
         return reads
 
-    def _read(self, record: bytes, number: int) -> RecordRead:
+    def _read(self, record: bytes, number: int) -> ParsedRecord:
         role = self._role_of(record)
         if role is None:
             known = ", ".join(repr(each.starts) for each in self._layout.records)
             text = f"Record {number} begins as none that is known; one begins with {known}."
-            raise RecordsRefusedError(Rule.STRUCTURE, text, number)
-        read = RecordRead(number, role)
+            raise RecordsRejectedError(Rule.STRUCTURE, text, number)
+        read = ParsedRecord(number, role)
         for kind, start in self._places[role]:
             raw = record[start : start + kind.bytes]
             try:
-                read.fields[kind.name] = said(raw, kind, self._layout.encoding)
+                read.fields[kind.name] = parse_field(raw, kind, self._layout.encoding)
             except ValueError as error:
                 self._spoil(read, kind, raw, f"{error}")
         return read
 
-    def _spoil(self, read: RecordRead, kind: FieldOfRecord, raw: bytes, why: str) -> None:
+    def _spoil(self, read: ParsedRecord, kind: FieldOfRecord, raw: bytes, why: str) -> None:
         """Add a problem for a record's field, unless the field already has one."""
         read.fields[kind.name] = shown = shortened(_shown(raw, kind, self._layout.encoding))
         if all(problem.field != kind.name for problem in read.problems):
@@ -198,20 +205,22 @@ class FixedWidth:
                 return role
         return None
 
-    def _messages(self, records: list[RecordRead]) -> Iterator[Decoded]:
+    def _messages(self, records: list[ParsedRecord]) -> Iterator[NativeMessage]:
         body = [read for read in records if read.role in _BODY]
-        around: dict[Role, RecordRead] = {
+        around: dict[Role, ParsedRecord] = {
             role: self._one(role, records) for role in self._starts if role not in _BODY
         }
         if not body:
-            raise RecordsRefusedError(Rule.EMPTY, NOTHING)
+            raise RecordsRejectedError(Rule.EMPTY, NOTHING)
         if trailer := around.get("trailer"):
             below: list[tuple[Role, Fields]] = [(read.role, read.fields) for read in records]
             unread = next((problem for read in body for problem in read.problems), None)
             self._check(trailer, self._sums(self._layout.record("trailer"), below), unread)
-        yield from self._told(body, around)
+        yield from self._build_messages(body, around)
 
-    def _told(self, body: list[RecordRead], around: Mapping[Role, RecordRead]) -> Iterator[Decoded]:
+    def _build_messages(
+        self, body: list[ParsedRecord], around: Mapping[Role, ParsedRecord]
+    ) -> Iterator[NativeMessage]:
         """Build messages from details and parents. around: the file's header and trailer."""
         outer: Fields = {role: read.fields for role, read in around.items()}
         around_it = [problem for read in around.values() for problem in read.problems]
@@ -230,9 +239,11 @@ class FixedWidth:
                 fields[ROWS] = [{LINE: str(read.number), **read.fields} for read in group]
             else:
                 fields |= first.fields
-            yield Decoded(self._layout.name, fields, tuple(problems[:PROBLEMS_PER_MESSAGE_MAX]), first.number)
+            yield NativeMessage(
+                self._layout.name, fields, tuple(problems[:PROBLEMS_PER_MESSAGE_MAX]), first.number
+            )
 
-    def _miscounted(self, parent: RecordRead, details: list[RecordRead]) -> Iterator[Problem]:
+    def _miscounted(self, parent: ParsedRecord, details: list[ParsedRecord]) -> Iterator[Problem]:
         """Yield a problem for each count or total of a parent that does not match its details."""
         below: list[tuple[Role, Fields]] = [(read.role, read.fields) for read in details]
         for name, value in self._sums(self._layout.record("parent"), below).items():
@@ -241,7 +252,7 @@ class FixedWidth:
                 text = f"The details behind this record give {value}: correct it, or send what is missing."
                 yield build_problem(field=name, value=stated, rule=Rule.SUM, text=text, line=parent.number)
 
-    def _unshared(self, read: RecordRead, first: RecordRead) -> Iterator[Problem]:
+    def _unshared(self, read: ParsedRecord, first: ParsedRecord) -> Iterator[Problem]:
         """Yield a problem for each shared field in which a detail differs from its group's first."""
         for name in self._layout.shared:
             here, there = read.fields[name], first.fields[name]
@@ -250,15 +261,15 @@ class FixedWidth:
                 value = shortened(str(here))
                 yield build_problem(field=name, value=value, rule=Rule.STRUCTURE, text=text, line=read.number)
 
-    def _one(self, role: Role, records: list[RecordRead]) -> RecordRead:
+    def _one(self, role: Role, records: list[ParsedRecord]) -> ParsedRecord:
         found = [read for read in records if read.role == role]
         place = 0 if role == "header" else -1
         if len(found) != 1 or records[place] is not found[0]:
-            raise misplaced(role)
+            raise build_misplaced_error(role)
         return found[0]
 
-    def _check(self, trailer: RecordRead, told: Mapping[str, str], unread: Problem | None = None) -> None:
-        """Raise RecordsRefusedError if the trailer's fields differ from the expected values, `told`.
+    def _check(self, trailer: ParsedRecord, told: Mapping[str, str], unread: Problem | None = None) -> None:
+        """Raise RecordsRejectedError if the trailer's fields differ from the expected values, `told`.
 
         unread: the first field of the details that could not be read.
         """
@@ -268,28 +279,30 @@ class FixedWidth:
                 text = f"{name} of the trailer is {stated}, and the details give {value}: none was used."
                 if unread is not None:
                     text += f" Look at record {unread.line} first: its {unread.field} is {unread.value!r}."
-                raise RecordsRefusedError(Rule.SUM, text, trailer.number)
+                raise RecordsRejectedError(Rule.SUM, text, trailer.number)
 
-    def _sums(self, record: Record, below: Sequence[tuple[Role, Fields]]) -> dict[str, str]:
+    def _sums(self, record: RecordLayout, below: Sequence[tuple[Role, Fields]]) -> dict[str, str]:
         """Compute the counts and totals that a trailer or parent must state for the records `below`."""
         roles = Counter(role for role, _ in below)
-        told = {name: str(roles[of] if of != "every" else len(below)) for name, of in record.counted.items()}
+        told = {
+            name: str(roles[of] if of != "every" else len(below)) for name, of in record.count_fields.items()
+        }
         for name, of in record.totals.items():
-            summed = self._layout.summed_in(of)
-            told[name] = total_of(fields.get(of, "") for role, fields in below if role == summed)
+            summed = self._layout.find_summed_role(of)
+            told[name] = sum_values(fields.get(of, "") for role, fields in below if role == summed)
         return told
 
-    def _grouped(self, body: list[RecordRead]) -> Iterable[list[RecordRead]]:
+    def _grouped(self, body: list[ParsedRecord]) -> Iterable[list[ParsedRecord]]:
         if self._layout.has_parents:
             return _families(body)
         if not self._layout.group_by:
             return ([read] for read in body)
-        groups: dict[tuple[object, ...], list[RecordRead]] = {}
+        groups: dict[tuple[object, ...], list[ParsedRecord]] = {}
         for read in body:
             groups.setdefault(tuple(read.fields[name] for name in self._layout.group_by), []).append(read)
         return groups.values()
 
-    def _going_out(self, messages: Sequence[Decoded]) -> Iterator[tuple[Record, Fields]]:
+    def _list_outgoing(self, messages: Sequence[NativeMessage]) -> Iterator[tuple[RecordLayout, Fields]]:
         """Every record with its fields, in order."""
         around = [record for record in self._layout.records if record.role not in _BODY]
         below: list[tuple[Role, Fields]] = [(record.role, {}) for record in around]
@@ -317,68 +330,68 @@ class FixedWidth:
             yield "parent", {**common, **self._sums(self._layout.record("parent"), details)}
         yield from details
 
-    def _bytes(self, record: Record, fields: Fields) -> tuple[bytes, list[tuple[str, str]]]:
+    def _bytes(self, record: RecordLayout, fields: Fields) -> tuple[bytes, list[tuple[str, str]]]:
         """Encode a record, and list the values that do not fit it."""
         encoding = self._layout.encoding
-        raw = bytearray(encoded(" ", encoding) * self._layout.record_bytes)
+        raw = bytearray(encode_field(" ", encoding) * self._layout.record_bytes)
         raw[: len(self._starts[record.role])] = self._starts[record.role]
         lost: list[tuple[str, str]] = []
         for kind, start in self._places[record.role]:
             value = fields.get(kind.name, "")
             assert isinstance(value, str), f"{kind.name!r} must be text"
             if value or start >= len(self._starts[record.role]):
-                raw[start : start + kind.bytes], holds = written(value, kind, encoding)
+                raw[start : start + kind.bytes], holds = format_field(value, kind, encoding)
                 lost += [] if holds else [(kind.name, value)]
-        return bytes(raw) + encoded(self._layout.line_end, encoding), lost
+        return bytes(raw) + encode_field(self._layout.line_end, encoding), lost
 
 
-def misplaced(role: Role) -> RecordsRefusedError:
+def build_misplaced_error(role: Role) -> RecordsRejectedError:
     """Build the error for a file whose header is not first, or whose trailer is not last."""
     where = "first" if role == "header" else "last"
     text = (
         f"The {where} record must be the one {role}: the file may be cut off, or several may have been put "
         "together, so none of it was used."
     )
-    return RecordsRefusedError(Rule.STRUCTURE, text)
+    return RecordsRejectedError(Rule.STRUCTURE, text)
 
 
-def orphaned(number: int) -> RecordsRefusedError:
+def build_orphan_error(number: int) -> RecordsRejectedError:
     """Build the error for a file in which detail record `number` precedes every parent record."""
     text = (
         f"Record {number} is a detail without a parent before it: records may be missing, so none was used."
     )
-    return RecordsRefusedError(Rule.STRUCTURE, text, number)
+    return RecordsRejectedError(Rule.STRUCTURE, text, number)
 
 
 def _shown(raw: bytes, kind: FieldOfRecord, encoding: str) -> str:
     """Format an invalid field for display, as text if possible, else in hexadecimal."""
     try:
-        return raw.hex(" ") if kind.kind in ("packed", "binary") else decoded(raw, encoding)
+        return raw.hex(" ") if kind.kind in ("packed", "binary") else decode_field(raw, encoding)
     except UnicodeDecodeError:
         return raw.hex(" ")
 
 
-def _families(body: list[RecordRead]) -> list[list[RecordRead]]:
+def _families(body: list[ParsedRecord]) -> list[list[ParsedRecord]]:
     """Each parent with the details behind it."""
-    found: list[list[RecordRead]] = []
+    found: list[list[ParsedRecord]] = []
     for read in body:
         if read.role == "parent":
             found.append([read])
         elif found:
             found[-1].append(read)
         else:
-            raise orphaned(read.number)
+            raise build_orphan_error(read.number)
     return found
 
 
-def _part(messages: Sequence[Decoded], role: str) -> Fields:
+def _part(messages: Sequence[NativeMessage], role: str) -> Fields:
     """The header or trailer, which all messages of a file share."""
     found = messages[0].fields.get(role, {}) if messages else {}
     assert isinstance(found, dict), f"{role!r} is one record"
     return found
 
 
-def total_of(values: Iterable[object]) -> str:
+def sum_values(values: Iterable[object]) -> str:
     """Add up decimal values and return the sum as text. Non-numbers, reported elsewhere, count as 0."""
     total = sum((parse_summand(str(value)) or 0 for value in values), Decimal(0))
     text = f"{total:f}"

@@ -34,7 +34,7 @@ class FieldOfRecord(BaseModel):
     decimals: int = Field(default=0, ge=0, le=10)
 
 
-class Record(BaseModel):
+class RecordLayout(BaseModel):
     """The layout of one record type in a fixed-width file: header, parent, detail or trailer.
 
     starts: the prefix of every record of this type. A parent begins a message, and the details after it
@@ -56,18 +56,18 @@ class Record(BaseModel):
         names = [each.name for each in self.fields]
         if twice := sorted({name for name in names if names.count(name) > 1}):
             raise ValueError(f"{self.role} names a field twice: {', '.join(twice)}")
-        named = {*self.totals, *self.counted}
+        named = {*self.totals, *self.count_fields}
         if named and self.role not in ("trailer", "parent"):
             raise ValueError(f"counts and totals belong to a trailer or a parent, not to a {self.role}")
         if absent := sorted(named - set(names)):
             raise ValueError(f"counts and totals name fields that the {self.role} lacks: {', '.join(absent)}")
-        if self.role == "parent" and {*self.counted.values()} - {"detail"}:
+        if self.role == "parent" and {*self.count_fields.values()} - {"detail"}:
             raise ValueError("a parent counts its details alone")
         list(self.places())
         return self
 
     @property
-    def counted(self) -> dict[str, Counted]:
+    def count_fields(self) -> dict[str, Counted]:
         """The record's count fields, each with the records that it counts: detail, parent or every."""
         if isinstance(self.counts, str):
             return {self.counts: "detail"} if self.counts else {}
@@ -107,7 +107,7 @@ class FixedWidthLayout(BaseModel):
     record_bytes: int = Field(ge=1, le=32_768)
     encoding: Literal["cp932", "euc_jp", "utf-8", "cp930", "cp939", "cp037", "cp500", "cp1140"] = "cp932"
     newline: Literal["", "\n", "\r\n"] | None = None
-    records: tuple[Record, ...] = Field(min_length=1)
+    records: tuple[RecordLayout, ...] = Field(min_length=1)
     group_by: tuple[str, ...] = ()
     shared: tuple[str, ...] = ()
     bytes_max: int = Field(default=100_000_000, ge=1)
@@ -141,7 +141,7 @@ class FixedWidthLayout(BaseModel):
         for record in self.records:
             parents = self.names("parent") if record.role == "trailer" else set()
             absent |= {*record.totals.values()} - names - parents
-            if "parent" in record.counted.values() and not self.has_parents:
+            if "parent" in record.count_fields.values() and not self.has_parents:
                 raise ValueError("the trailer counts parents: add a record with that role")
         if absent:
             raise ValueError(f"the detail has no field {', '.join(sorted(absent))}")
@@ -157,7 +157,7 @@ class FixedWidthLayout(BaseModel):
         """Return the field names of the record type with this role; empty if there is none."""
         return {each.name for record in self.records if record.role == role for each in record.fields}
 
-    def summed_in(self, name: str) -> Role:
+    def find_summed_role(self, name: str) -> Role:
         """Return the role, "detail" or "parent", of the records whose field `name` is totalled."""
         return "detail" if name in self.names("detail") else "parent"
 
@@ -171,6 +171,6 @@ class FixedWidthLayout(BaseModel):
         """The line end written after each outgoing record; may be empty."""
         return self.newline if self.newline is not None else "" if self.is_ebcdic else "\r\n"
 
-    def record(self, role: Role) -> Record:
+    def record(self, role: Role) -> RecordLayout:
         """Return the layout of the record type with this role, which must exist."""
         return next(record for record in self.records if record.role == role)

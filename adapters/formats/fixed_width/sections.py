@@ -11,21 +11,29 @@ from pydantic import BaseModel, Field, ValidationError
 
 from adapters.bounded_problem import build_problem
 from adapters.control_totals import parse_summand
-from adapters.format import Decoded, Fields
+from adapters.format import Fields, NativeMessage
 from adapters.formats.fixed_width.format import (
     DOS_END_OF_FILE,
     NOTHING,
     WHOLE_FILE,
-    FixedWidth,
-    RecordRead,
-    RecordsRefusedError,
-    misplaced,
-    orphaned,
-    total_of,
+    FixedWidthFormat,
+    ParsedRecord,
+    RecordsRejectedError,
+    build_misplaced_error,
+    build_orphan_error,
+    sum_values,
 )
 from adapters.formats.fixed_width.layout import Counted, FieldOfRecord, FixedWidthLayout, Role
-from adapters.formats.fixed_width.values import said
-from adapters.sections import NO_SECTION, ROWS_MAX, Keys, Place, Section, Survey, cut
+from adapters.formats.fixed_width.values import parse_field
+from adapters.sections import (
+    NO_SECTION,
+    ROWS_MAX,
+    FileSection,
+    FileSurvey,
+    MessageKeyHashes,
+    Place,
+    split_into_sections,
+)
 from canonical.problems import Problem, Rule
 
 WHOLE_BYTES_MAX: Final = 20_000_000
@@ -42,65 +50,65 @@ class _RecordFacts(BaseModel):
     around: dict[Role, dict[str, str]]
 
 
-class SectionedFixedWidth(FixedWidth):
+class SectionedFixedWidth(FixedWidthFormat):
     """A fixed-width codec that can also read a large file section by section."""
 
-    def survey(self, file: BinaryIO) -> Survey:
+    def survey(self, file: BinaryIO) -> FileSurvey:
         """Find where a file can be cut into sections. All its records must have the same line end."""
         size = file.seek(0, os.SEEK_END)
         if size > self._layout.bytes_max and "bytes_max" in self._layout.model_fields_set:
             text = f"The file has {size:,} bytes, and the limit is {self._layout.bytes_max:,}: split it."
-            return Survey(problems=(build_problem(field=WHOLE_FILE, rule=Rule.TOO_LARGE, text=text),))
+            return FileSurvey(problems=(build_problem(field=WHOLE_FILE, rule=Rule.TOO_LARGE, text=text),))
         try:
             return self._surveyed(file, size)
-        except RecordsRefusedError as refused:
-            return Survey() if size <= WHOLE_BYTES_MAX else Survey(problems=(refused.problem,))
+        except RecordsRejectedError as refused:
+            return FileSurvey() if size <= WHOLE_BYTES_MAX else FileSurvey(problems=(refused.problem,))
 
-    def decode_section(self, section: Section, raw: bytes) -> tuple[Decoded, ...]:
+    def decode_section(self, section: FileSection, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode the messages in one section of a large file. See SectionedFormat."""
         size = self._layout.record_bytes
         try:
             known = _RecordFacts.model_validate(section.known)
             cells = [raw[at : at + size] for at in range(0, len(raw), size + known.between)]
-            around: dict[Role, RecordRead] = {
-                role: RecordRead(0, role, dict(fields)) for role, fields in known.around.items()
+            around: dict[Role, ParsedRecord] = {
+                role: ParsedRecord(0, role, dict(fields)) for role, fields in known.around.items()
             }
             if self._is_section(cells, around):
-                return tuple(self._told(self._read_all(cells, section.line + 1), around))
+                return tuple(self._build_messages(self._read_all(cells, section.line + 1), around))
             problem = NO_SECTION
         except ValidationError:
             problem = NO_SECTION
-        except RecordsRefusedError as refused:
+        except RecordsRejectedError as refused:
             problem = refused.problem
-        return (Decoded(self._layout.name, {}, (problem,)),)
+        return (NativeMessage(self._layout.name, {}, (problem,)),)
 
-    def _is_section(self, records: list[bytes], around: dict[Role, RecordRead]) -> bool:
+    def _is_section(self, records: list[bytes], around: dict[Role, ParsedRecord]) -> bool:
         """Check that a survey could have cut this section: a client can send bytes that look like one."""
         body: tuple[Role, ...] = ("parent", "detail")
         size = self._layout.record_bytes
         is_whole = all(len(record) == size and self._role_of(record) in body for record in records)
         return bool(records) and is_whole and around.keys() == self._starts.keys() - body
 
-    def _surveyed(self, file: BinaryIO, size: int) -> Survey:
-        """Raises RecordsRefusedError where the file is wrong, or cannot be cut."""
+    def _surveyed(self, file: BinaryIO, size: int) -> FileSurvey:
+        """Raises RecordsRejectedError where the file is wrong, or cannot be cut."""
         file.seek(0)
         if file.read(len(BOM_UTF8)) == BOM_UTF8 and not self._is_binary:
             text = (
                 f"An editor has put a mark before the first record: save the file in {self._layout.encoding}."
             )
-            raise RecordsRefusedError(Rule.STRUCTURE, text)
+            raise RecordsRejectedError(Rule.STRUCTURE, text)
         size, end = self._size_and_line_end(file, size)
-        look, around = _RecordSurvey(self._layout), dict[Role, RecordRead]()
+        look, around = _RecordSurvey(self._layout), dict[Role, ParsedRecord]()
         stride = self._layout.record_bytes + len(end)
         body = self._body(file, size, end, look, around)
-        found = cut(body, lambda: stride * (look.rows + ("header" in around)), {})
+        found = split_into_sections(body, lambda: stride * (look.rows + ("header" in around)), {})
         self._check_whole(look, around)
         known = {"between": len(end), "around": {role: read.fields for role, read in around.items()}}
         sections = (section.model_copy(update={"known": known}) for section in found)
-        return Survey(look.rows, tuple(sections))
+        return FileSurvey(look.rows, tuple(sections))
 
     def _body(
-        self, file: BinaryIO, size: int, end: bytes, look: "_RecordSurvey", around: dict[Role, RecordRead]
+        self, file: BinaryIO, size: int, end: bytes, look: "_RecordSurvey", around: dict[Role, ParsedRecord]
     ) -> Iterator[tuple[bool, Place]]:
         """For each parent and detail whether a message begins with it, and its place.
 
@@ -116,18 +124,18 @@ class SectionedFixedWidth(FixedWidth):
                 continue
             read = self._read(record, number)  # raises where it is of no kind
             if number != (1 if read.role == "header" else last):
-                raise misplaced(read.role)
+                raise build_misplaced_error(read.role)
             if read.problems:
                 raise _refused(read.problems[0])
             around[read.role] = read
 
-    def _check_whole(self, look: "_RecordSurvey", around: dict[Role, RecordRead]) -> None:
-        """Raise RecordsRefusedError where something is missing, or the records of a message stand apart."""
+    def _check_whole(self, look: "_RecordSurvey", around: dict[Role, ParsedRecord]) -> None:
+        """Raise RecordsRejectedError where something is missing, or the records of a message stand apart."""
         for role in self._starts:
             if role not in ("parent", "detail") and role not in around:
-                raise misplaced(role)
+                raise build_misplaced_error(role)
         if not look.rows:
-            raise RecordsRefusedError(Rule.EMPTY, NOTHING)
+            raise RecordsRejectedError(Rule.EMPTY, NOTHING)
         if trailer := around.get("trailer"):
             record = self._layout.record("trailer")
             counts: dict[Counted, int] = {
@@ -135,13 +143,13 @@ class SectionedFixedWidth(FixedWidth):
                 "detail": look.counts["detail"],
                 "every": look.rows + len(around),
             }
-            told = {name: str(counts[of]) for name, of in record.counted.items()}
-            told |= {name: total_of([look.totals[of]]) for name, of in record.totals.items()}
+            told = {name: str(counts[of]) for name, of in record.count_fields.items()}
+            told |= {name: sum_values([look.totals[of]]) for name, of in record.totals.items()}
             self._check(trailer, told)
-        if not look.keys.are_different():
+        if not look.keys.are_unique():
             by = ", ".join(self._layout.group_by)
             text = f"In so large a file the records of one message must stand together: sort it by {by}."
-            raise RecordsRefusedError(Rule.STRUCTURE, text)
+            raise RecordsRejectedError(Rule.STRUCTURE, text)
 
     def _size_and_line_end(self, file: BinaryIO, size: int) -> tuple[int, bytes]:
         """How many bytes the records take, and what stands behind each."""
@@ -158,7 +166,9 @@ class SectionedFixedWidth(FixedWidth):
         for end in (*sorted(ends, key=len, reverse=True), b""):
             if size % (record + len(end)) in (0, record):
                 return size, end
-        raise RecordsRefusedError(Rule.STRUCTURE, f"Each record must have {record} bytes, and some have not.")
+        raise RecordsRejectedError(
+            Rule.STRUCTURE, f"Each record must have {record} bytes, and some have not."
+        )
 
     def _records(self, file: BinaryIO, size: int, end: bytes) -> Iterator[bytes]:
         """The records without their line ends."""
@@ -172,7 +182,7 @@ class SectionedFixedWidth(FixedWidth):
                 if raw[at + record : at + stride] not in (end, b"") or is_torn:
                     number = (start + at) // stride + 1
                     text = f"Record {number} has not {record} bytes, as each must have."
-                    raise RecordsRefusedError(Rule.STRUCTURE, text, number)
+                    raise RecordsRejectedError(Rule.STRUCTURE, text, number)
                 yield found
 
     def _needed(self, role: Role, record: bytes, number: int) -> Fields:
@@ -181,7 +191,7 @@ class SectionedFixedWidth(FixedWidth):
         try:
             for kind, start in self._summed_or_grouped[role]:
                 raw = record[start : start + kind.bytes]
-                found[kind.name] = said(raw, kind, self._layout.encoding)
+                found[kind.name] = parse_field(raw, kind, self._layout.encoding)
         except ValueError:
             return self._read(record, number).fields
         return found
@@ -199,26 +209,26 @@ class _RecordSurvey:
     """Running counts, totals and keys of the parents and details seen. rows: their number."""
 
     def __init__(self, layout: FixedWidthLayout) -> None:
-        self.rows, self.keys = 0, Keys()
+        self.rows, self.keys = 0, MessageKeyHashes()
         self.counts: dict[Role, int] = {"parent": 0, "detail": 0}
         self.totals = {of: Decimal(0) for of in _summed(layout)}
-        self._summed_in = {of: layout.summed_in(of) for of in self.totals}
+        self._summed_in = {of: layout.find_summed_role(of) for of in self.totals}
         self._group_by, self._has_parents = layout.group_by, layout.has_parents
         self._last: tuple[object, ...] | None = None
 
     def begins(self, role: Role, fields: Fields, number: int) -> bool:
-        """Whether a message begins with this record. Raises RecordsRefusedError."""
+        """Whether a message begins with this record. Raises RecordsRejectedError."""
         self.rows += 1
         self.counts[role] += 1
         if self.rows > ROWS_MAX:
             text = f"The file has more than {ROWS_MAX:,} details. Nothing in it was used: split it."
-            raise RecordsRefusedError(Rule.TOO_LARGE, text)
+            raise RecordsRejectedError(Rule.TOO_LARGE, text)
         for name, summed in self._summed_in.items():
             if role == summed:
                 self.totals[name] += parse_summand(str(fields[name])) or 0  # read as a problem later
         if self._has_parents:
             if not self.counts["parent"]:
-                raise orphaned(number)
+                raise build_orphan_error(number)
             return role == "parent"
         if not self._group_by:
             return True
@@ -235,5 +245,5 @@ def _summed(layout: FixedWidthLayout) -> set[str]:
     return {of for record in layout.records if record.role == "trailer" for of in record.totals.values()}
 
 
-def _refused(problem: Problem) -> RecordsRefusedError:
-    return RecordsRefusedError(problem.rule, f"{problem.field}: {problem.text}", problem.line)
+def _refused(problem: Problem) -> RecordsRejectedError:
+    return RecordsRejectedError(problem.rule, f"{problem.field}: {problem.text}", problem.line)

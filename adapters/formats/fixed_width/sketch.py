@@ -14,11 +14,11 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
-from adapters.formats.fixed_width.ebcdic import decoded
-from adapters.formats.fixed_width.format import FixedWidth
-from adapters.formats.fixed_width.guessed_fields import guessed_records
+from adapters.formats.fixed_width.ebcdic import decode_field
+from adapters.formats.fixed_width.field_guessing import guess_records
+from adapters.formats.fixed_width.format import FixedWidthFormat
 from adapters.formats.fixed_width.layout import LINE, ROWS, FixedWidthLayout, Role
-from adapters.layout import Column, Described, NativePlaces, Sketch
+from adapters.layout import FieldSpecification, LayoutFields, LayoutSketch, SampleColumn
 
 _ENCODINGS: Final = ("cp932", "utf-8", "euc_jp")
 _EBCDIC: Final = "cp930"
@@ -101,7 +101,7 @@ class _Record:
     starts: str = ""
 
 
-def sketch(raw: bytes, described: Described) -> Sketch | None:
+def sketch(raw: bytes, described: FieldSpecification) -> LayoutSketch | None:
     """Infer a draft layout and its columns from a sample; None if its records vary in length.
 
     Raises ValueError, with the reason, if the client's field list (`described`) contradicts itself.
@@ -114,7 +114,7 @@ def sketch(raw: bytes, described: Described) -> Sketch | None:
     size = max(size, *map(len, lines))
     encoding = _encoding(raw)
     if not records:
-        guessed = guessed_records(lines, "cp037" if encoding == _EBCDIC else encoding)
+        guessed = guess_records(lines, "cp037" if encoding == _EBCDIC else encoding)
         records = [_Record(role, guessed[role]) for role in _ROLES if role in guessed]
     _name_starts(records, lines, encoding)
     layout = {
@@ -143,10 +143,12 @@ def sketch(raw: bytes, described: Described) -> Sketch | None:
             return None
         raise ValueError(error.errors()[0]["msg"].removeprefix("Value error, ")) from error
     _add_counts(layout, columns)
-    return Sketch(layout, columns, remarks, groups=not any(record.role == "parent" for record in records))
+    return LayoutSketch(
+        layout, columns, remarks, groups=not any(record.role == "parent" for record in records)
+    )
 
 
-def places(layout: FixedWidthLayout) -> NativePlaces:
+def places(layout: FixedWidthLayout) -> LayoutFields:
     """Return the field paths that a mapping may use, such as `header/name`, per message and per row."""
     details = frozenset((*(each.name for each in layout.record("detail").fields), LINE))
     around = frozenset(
@@ -156,10 +158,10 @@ def places(layout: FixedWidthLayout) -> NativePlaces:
         if record.role in ("header", "trailer")
     )
     if layout.has_parents:
-        return NativePlaces(frozenset((*layout.names("parent"), LINE, ROWS)) | around, details)
+        return LayoutFields(frozenset((*layout.names("parent"), LINE, ROWS)) | around, details)
     if not layout.group_by:
-        return NativePlaces(details | around)
-    return NativePlaces(frozenset((*layout.group_by, *layout.shared, LINE, ROWS)) | around, details)
+        return LayoutFields(details | around)
+    return LayoutFields(frozenset((*layout.group_by, *layout.shared, LINE, ROWS)) | around, details)
 
 
 def _cut(raw: bytes, size: int) -> tuple[list[bytes], bool]:
@@ -194,7 +196,7 @@ def _fits(raw: bytes, encoding: str) -> bool:
     return all(letter.isprintable() or letter in "\r\n\x1a" for letter in text[:4_096])
 
 
-def _described(rows: Described) -> list[_Record]:
+def _described(rows: FieldSpecification) -> list[_Record]:
     """The records of the client's list, each with its fields in the form of a layout."""
     records: dict[Role, _Record] = {}
     role: Role = "detail"
@@ -308,10 +310,10 @@ def _name_starts(records: Sequence[_Record], lines: Sequence[bytes], encoding: s
     if len({typical[record.role][:size] for record in records}) < len(records):
         size = records[0].fields[0]["bytes"]
     for record in records:
-        record.starts = record.starts or decoded(typical[record.role][:size], encoding).rstrip()
+        record.starts = record.starts or decode_field(typical[record.role][:size], encoding).rstrip()
 
 
-def _codes(described: Described) -> dict[str, dict[str, str]]:
+def _codes(described: FieldSpecification) -> dict[str, dict[str, str]]:
     """Parse each field's codes, such as "1:売 3:買", from the client's field list."""
     rows = ((_cell(row, _ASKED["name"]), _cell(row, _ASKED["codes"])) for row in described)
     return {name: dict(_CODE.findall(text)) for name, text in rows}
@@ -319,14 +321,14 @@ def _codes(described: Described) -> dict[str, dict[str, str]]:
 
 def _columns(
     raw: bytes, layout: Mapping[str, Any], codes: Mapping[str, Mapping[str, str]]
-) -> tuple[Column, ...]:
+) -> tuple[SampleColumn, ...]:
     """The fields with their texts, as the layout reads them."""
-    messages = FixedWidth(FixedWidthLayout.model_validate({"name": "sample", **layout})).decode(raw)
+    messages = FixedWidthFormat(FixedWidthLayout.model_validate({"name": "sample", **layout})).decode(raw)
     found = _each_column(layout, [message.fields for message in messages])
     return tuple(replace(column, codes=codes.get(column.name, {})) for column in found)
 
 
-def _each_column(layout: Mapping[str, Any], messages: Sequence[Mapping[str, Any]]) -> Iterator[Column]:
+def _each_column(layout: Mapping[str, Any], messages: Sequence[Mapping[str, Any]]) -> Iterator[SampleColumn]:
     has_parents = any(record["role"] == "parent" for record in layout["records"])
     rows = [row for one in messages for row in one.get(ROWS, ())]
     for record in layout["records"]:
@@ -337,10 +339,12 @@ def _each_column(layout: Mapping[str, Any], messages: Sequence[Mapping[str, Any]
         for each in record["fields"]:
             name = each["name"]
             values = tuple(str(holder.get(name, "")) for holder in holders)
-            yield Column(f"{role}/{name}" if is_around else name, name, values, ROWS if is_inside else "")
+            yield SampleColumn(
+                f"{role}/{name}" if is_around else name, name, values, ROWS if is_inside else ""
+            )
 
 
-def _add_counts(layout: Mapping[str, Any], columns: Sequence[Column]) -> None:
+def _add_counts(layout: Mapping[str, Any], columns: Sequence[SampleColumn]) -> None:
     """Mark the trailer's fields whose sample values equal a count or a total of the records."""
     trailer = next((record for record in layout["records"] if record["role"] == "trailer"), None)
     if trailer is None:

@@ -7,9 +7,9 @@ field of spaces is "".
 import re
 from typing import Final
 
-from adapters.formats.fixed_width.ebcdic import IN, OUT, decoded, encoded
+from adapters.formats.fixed_width.ebcdic import IN, OUT, decode_field, encode_field
 from adapters.formats.fixed_width.layout import FieldOfRecord
-from adapters.formats.fixed_width.moved import MOVED
+from adapters.formats.fixed_width.shifted_numbers import SHIFTED
 
 OVERFLOW: Final = "*"
 """The filler for a value that overflows its field, as in COBOL: a cut number would be a wrong one."""
@@ -25,7 +25,7 @@ _PACKED_PLUS: Final = "cfae"
 _PACKED_MINUS: Final = "db"
 
 
-def said(raw: bytes, kind: FieldOfRecord, encoding: str) -> str:
+def parse_field(raw: bytes, kind: FieldOfRecord, encoding: str) -> str:
     """Parse a field's bytes into text. Raises ValueError, with advice, if they do not fit its kind."""
     if kind.kind == "packed":
         return _pointed(*_unpacked(raw), kind.decimals)
@@ -33,28 +33,28 @@ def said(raw: bytes, kind: FieldOfRecord, encoding: str) -> str:
         number = int.from_bytes(raw, "big", signed=True)
         return _pointed(str(abs(number)), number < 0, kind.decimals)
     try:
-        text = decoded(OUT + raw + IN if kind.kind == "double" else raw, encoding)
+        text = decode_field(OUT + raw + IN if kind.kind == "double" else raw, encoding)
     except UnicodeDecodeError:
         raise ValueError(f"bytes that are no {encoding}: write the field in that") from None
     text = text.strip(" \u3000\0")
     if kind.kind in _TEXTS or not text:
         return text
     if _TORN.search(text):
-        raise ValueError(MOVED)
+        raise ValueError(SHIFTED)
     return _pointed(*(_zoned(text) if kind.kind == "zoned" else _signed(text)), kind.decimals)
 
 
-def written(text: str, kind: FieldOfRecord, encoding: str) -> tuple[bytes, bool]:
+def format_field(text: str, kind: FieldOfRecord, encoding: str) -> tuple[bytes, bool]:
     """Encode and pad a field's value; also return whether the field holds all of `text`."""
-    space, full = encoded(" ", encoding), encoded(OVERFLOW, encoding) * kind.bytes
+    space, full = encode_field(" ", encoding), encode_field(OVERFLOW, encoding) * kind.bytes
     if kind.kind == "double":
-        raw = encoded(text.translate(_WIDE), encoding).removeprefix(OUT).removesuffix(IN)
+        raw = encode_field(text.translate(_WIDE), encoding).removeprefix(OUT).removesuffix(IN)
         holds = len(raw) <= kind.bytes and IN not in raw and (not text or len(raw) == 2 * len(text))
         return (raw + space * (kind.bytes - len(raw)), True) if holds else (full, False)
     if kind.kind == "text" or not text:
-        raw = encoded(text, encoding)
+        raw = encode_field(text, encoding)
         if len(raw) <= kind.bytes:
-            return raw + space * (kind.bytes - len(raw)), decoded(raw, encoding) == text
+            return raw + space * (kind.bytes - len(raw)), decode_field(raw, encoding) == text
         return full, False
     digits = _number(text, kind, encoding)
     if digits is None:  # in binary asterisks would be a number: the least one stands for them
@@ -81,7 +81,7 @@ def _number(text: str, kind: FieldOfRecord, encoding: str) -> bytes | None:
         shown = shown.rjust(kind.bytes, "0")
     else:
         shown = f"-{digits.rjust(kind.bytes - 1, '0')}" if minus else digits.rjust(kind.bytes, "0")
-    return encoded(shown, encoding) if len(shown) == kind.bytes else None
+    return encode_field(shown, encoding) if len(shown) == kind.bytes else None
 
 
 def _signed(text: str) -> tuple[str, bool]:

@@ -10,8 +10,8 @@ from functools import lru_cache
 
 from lxml import etree
 
-from adapters.formats.iso20022.read import DocumentReader, Faults, path_of, problem_at
-from adapters.formats.iso20022.tree import NAMESPACE, group_of, tree
+from adapters.formats.iso20022.read import DocumentReader, IsoFindings, format_path, problem_at
+from adapters.formats.iso20022.tree import NAMESPACE, get_group, load_tree
 from canonical.problems import Rule
 
 MESSAGES_MAX = 10_000
@@ -26,7 +26,7 @@ class BusinessMessage:
     document: etree._Element | None
 
 
-def found_in(root: etree._Element) -> list[BusinessMessage]:
+def find_messages(root: etree._Element) -> list[BusinessMessage]:
     """Find every Document at or below `root`, in order, each paired with its AppHdr.
 
     The AppHdr precedes its Document, or may follow it if the two are alone in an enclosing element.
@@ -48,7 +48,7 @@ def found_in(root: etree._Element) -> list[BusinessMessage]:
     return pairs
 
 
-def text_within(root: etree._Element) -> bytes:
+def extract_embedded_xml(root: etree._Element) -> bytes:
     """Extract XML that a wrapper embeds as escaped text or CDATA; empty if there is none."""
     texts = (str(element.text or "").strip() for element in root.iter() if isinstance(element.tag, str))
     return "\n".join(text for text in texts if text.startswith("<")).encode("utf-8-sig")
@@ -84,7 +84,7 @@ def _is_document(element: etree._Element) -> bool:
     return not message.startswith(("head.", "nvlp.")) if message else name == "Document"
 
 
-def message_of(element: etree._Element) -> str:
+def get_message_type(element: etree._Element) -> str:
     """Return the message type in an element's namespace, such as "setr.027.001.05", or ""."""
     return _named(str(element.tag))[0]
 
@@ -97,21 +97,21 @@ def _named(tag: str) -> tuple[str, str]:
     return namespace.removeprefix(NAMESPACE) if namespace.startswith(NAMESPACE) else "", name.localname
 
 
-def file_faults(root: etree._Element, documents: int) -> Faults:
+def check_business_file(root: etree._Element, documents: int) -> IsoFindings:
     """Check a business file's (head.002) description and document count. Other files pass."""
-    if message_of(root) != BUSINESS_FILE:
-        return Faults()
+    if get_message_type(root) != BUSINESS_FILE:
+        return IsoFindings()
     reading = DocumentReader(root)
-    described = group_of(tree(BUSINESS_FILE)).members["PyldDesc"]
+    described = get_group(load_tree(BUSINESS_FILE)).members["PyldDesc"]
     description = root.find(f"{{{NAMESPACE}{BUSINESS_FILE}}}PyldDesc")
     if description is None:
-        reading.object(root, Rule.REQUIRED, "missing: send it", below="PyldDesc")
+        reading.add_objection(root, Rule.REQUIRED, "missing: send it", below="PyldDesc")
         return reading.faults
-    reading.fields(description, group_of(described))
+    reading.fields(description, get_group(described))
     total = description.find(".//{*}TtlNbOfDocs")
     said = (total.text or "").strip() if total is not None else ""
     if total is not None and said.isdecimal() and int(said) != documents:
         text = f"the file holds {documents} documents: send it complete"
-        at = path_of(total, root)
+        at = format_path(total, root)
         reading.faults.problems.append(problem_at(total, at, Rule.STRUCTURE, text, said))
     return reading.faults

@@ -35,7 +35,7 @@ class Facets(TypedDict, total=False):
 
 
 @dataclass(frozen=True, slots=True)
-class Text:
+class SimpleType:
     """An XML Schema simple type: its value check, and whether to trim white space (not for strings).
 
     kept: how many leading characters to keep, which drops the time zone from a date.
@@ -46,15 +46,15 @@ class Text:
     kept: int | None = None
 
 
-def text_of(facets: Facets) -> Text:
+def build_simple_type(facets: Facets) -> SimpleType:
     """Build a simple type, with its value check, from its facets.
 
     Raises KeyError for an unknown base type, which is a defect in the table.
     """
     if facets["base"] == "string":
-        return Text(_string_check(facets), trimmed=False)
+        return SimpleType(_string_check(facets), trimmed=False)
     kept = len("2026-11-20") if facets["base"] == "date" else None
-    return Text(_BASES[facets["base"]](facets), trimmed=True, kept=kept)
+    return SimpleType(_BASES[facets["base"]](facets), trimmed=True, kept=kept)
 
 
 def _string_check(facets: Facets) -> Check:

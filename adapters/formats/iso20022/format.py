@@ -20,26 +20,33 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from adapters.format import Decoded, Fields, FieldsOfShape
+from adapters.format import Fields, NativeMessage, ShapedFields
 from adapters.formats.iso20022.envelope import (
     BUSINESS_FILE,
     MESSAGES_MAX,
     BusinessMessage,
-    file_faults,
-    found_in,
-    message_of,
-    text_within,
+    check_business_file,
+    extract_embedded_xml,
+    find_messages,
+    get_message_type,
 )
-from adapters.formats.iso20022.read import DocumentReader, Faults, problem_at
-from adapters.formats.iso20022.schema import Schemas
-from adapters.formats.iso20022.sound import sound_fields
-from adapters.formats.iso20022.tree import NAME_LENGTH, NAMESPACE, TREES, group_of, known, tree
+from adapters.formats.iso20022.fast_read import read_fields_fast
+from adapters.formats.iso20022.read import DocumentReader, IsoFindings, problem_at
+from adapters.formats.iso20022.schema import XsdSchemas
+from adapters.formats.iso20022.tree import (
+    NAME_LENGTH,
+    NAMESPACE,
+    TREES,
+    get_group,
+    load_tree,
+    resolve_version,
+)
 from adapters.formats.iso20022.write import write
-from adapters.xml_file import BYTES_MAX, parsed
+from adapters.xml_file import BYTES_MAX, parse_xml
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 
 if TYPE_CHECKING:
-    from adapters.formats.iso20022.signature import Signers
+    from adapters.formats.iso20022.signature import SignatureVerifier
 
 HEADER = "head.001.001.02"
 WRAPPER = "Messages"
@@ -50,7 +57,7 @@ HEADERS = tuple(name for name in TREES if name.startswith("head.001."))
 _IDENTIFIER = re.compile(r"[a-z]{4}\.\d{3}\.\d{3}\.\d{2}").fullmatch
 
 
-class Iso20022:
+class Iso20022Format:
     """The codec of one client's ISO 20022 messages.
 
     wrapper: the root element of outgoing files: a name, also in Clark notation ("{urn:x}Envelope"), "Xchg"
@@ -78,30 +85,30 @@ class Iso20022:
         self._wrapper = etree.QName(wrapper).text if wrapper else ""
         self._has_header = bool(wrapper) if header is None else header
         self._versions = {version[:NAME_LENGTH]: version for version in versions}
-        self._schemas = Schemas(xsd_dir, TREES) if xsd_dir is not None else None
+        self._schemas = XsdSchemas(xsd_dir, TREES) if xsd_dir is not None else None
         self._signers = _signers(signed_by) if signed_by is not None else None
         self._bytes_max = bytes_max
 
-    def decode(self, raw: bytes) -> tuple[Decoded, ...]:
+    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode each message in a file, with all its problems. Always returns at least one."""
-        root = parsed(raw, self._bytes_max)
+        root = parse_xml(raw, self._bytes_max)
         if isinstance(root, Problem):
-            return (Decoded("", {}, (root,)),)
-        pairs = found_in(root)
+            return (NativeMessage("", {}, (root,)),)
+        pairs = find_messages(root)
         if not pairs:
-            within = text_within(root)
-            inner = parsed(within, self._bytes_max)
-            if isinstance(inner, Problem) or not found_in(inner):
-                return (Decoded("", {}, (_no_message(root),)),)
+            within = extract_embedded_xml(root)
+            inner = parse_xml(within, self._bytes_max)
+            if isinstance(inner, Problem) or not find_messages(inner):
+                return (NativeMessage("", {}, (_no_message(root),)),)
             return self.decode(within)
         if len(pairs) > MESSAGES_MAX:
             said = f"more than {MESSAGES_MAX} messages: send several smaller files"
-            return (Decoded("", {}, (problem_at(root, "Document", Rule.TOO_LARGE, said),)),)
-        of_file = file_faults(root, sum(1 for pair in pairs if pair.document is not None))
+            return (NativeMessage("", {}, (problem_at(root, "Document", Rule.TOO_LARGE, said),)),)
+        of_file = check_business_file(root, sum(1 for pair in pairs if pair.document is not None))
         room = min(PROBLEMS_PER_MESSAGE_MAX, OBJECTIONS_MAX // len(pairs))
-        return tuple(self._each(raw, pairs, replace(of_file, room=room)))
+        return tuple(self._each(raw, pairs, replace(of_file, objections_max=room)))
 
-    def encode(self, messages: Sequence[Decoded]) -> bytes:
+    def encode(self, messages: Sequence[NativeMessage]) -> bytes:
         """Encode messages, whose fields may be in any order, as one XML file.
 
         Raises ValueError if fields break their message's rules, which indicates an error in a mapping.
@@ -118,17 +125,19 @@ class Iso20022:
             wrapper.extend(elements)
         return _bytes(wrapper)
 
-    def _each(self, raw: bytes, pairs: Sequence[BusinessMessage], of_file: Faults) -> Iterator[Decoded]:
+    def _each(
+        self, raw: bytes, pairs: Sequence[BusinessMessage], of_file: IsoFindings
+    ) -> Iterator[NativeMessage]:
         """The messages of a file; those behind too many faults are refused unread."""
-        whole = parsed(raw, self._bytes_max, verbatim=True) if self._signers is not None else None
+        whole = parse_xml(raw, self._bytes_max, verbatim=True) if self._signers is not None else None
         assert not isinstance(whole, Problem), "it has been parsed before"
-        sent = found_in(whole) if whole is not None else pairs
+        sent = find_messages(whole) if whole is not None else pairs
         faults = 0
         for pair, one in zip(pairs, sent, strict=True):
             if faults > FAULTS_MAX:
                 said = f"behind {FAULTS_MAX} faults in this file: mend them, and send this message again"
                 at = pair.header if pair.document is None else pair.document
-                yield Decoded("", {}, (problem_at(at, "Document", Rule.TOO_LARGE, said),), _line(at))
+                yield NativeMessage("", {}, (problem_at(at, "Document", Rule.TOO_LARGE, said),), _line(at))
                 continue
             if whole is None:
                 decoded = self._decoded(pair, of_file)
@@ -138,29 +147,31 @@ class Iso20022:
             yield decoded
 
     def _decoded_if_signed(
-        self, pair: BusinessMessage, sent: BusinessMessage, of_file: Faults, *, is_alone: bool
-    ) -> Decoded:
+        self, pair: BusinessMessage, sent: BusinessMessage, of_file: IsoFindings, *, is_alone: bool
+    ) -> NativeMessage:
         """Decode a message's signed content; if that fails, decode all of it and add a problem."""
         assert self._signers is not None
         if sent.document is None:
             return self._decoded(pair, of_file)
-        signed = self._signers.signed(sent, is_alone=is_alone)
+        signed = self._signers.verify(sent, is_alone=is_alone)
         if isinstance(signed, BusinessMessage):
             return self._decoded(signed, of_file)
         at = pair.header if pair.header is not None else pair.document
         problem = problem_at(at, "AppHdr/Sgntr", Rule.NOT_ALLOWED, signed)
         return self._decoded(pair, replace(of_file, problems=[*of_file.problems, problem]))
 
-    def _decoded(self, found: BusinessMessage, of_file: Faults) -> Decoded:
-        faults = Faults([*of_file.problems], [*of_file.doubts], [*of_file.objections], of_file.room)
+    def _decoded(self, found: BusinessMessage, of_file: IsoFindings) -> NativeMessage:
+        faults = IsoFindings(
+            [*of_file.problems], [*of_file.doubts], [*of_file.objections], of_file.objections_max
+        )
         header, body = None if found.header is None else self._read_header(found.header, faults), Fields()
         document, message = found.document, ""
         if document is None:
             missing = problem_at(found.header, "Document", Rule.REQUIRED, "no Document: send it")
             faults.problems.append(missing)
         else:
-            message = message_of(document) or _message_by_root(document, faults)
-            if known(message) in MESSAGES:
+            message = get_message_type(document) or _message_by_root(document, faults)
+            if resolve_version(message) in MESSAGES:
                 body = self._read(_whole(document, message), message, faults)
             else:
                 faults.problems.append(_unsupported(document))
@@ -169,12 +180,14 @@ class Iso20022:
         first = document if found.header is None else found.header
         problems = tuple(faults.problems[:PROBLEMS_PER_MESSAGE_MAX])
         fields = body if header is None else _with_header(header, body)
-        return Decoded(message, fields, problems, _line(first), tuple(faults.doubts), faults.made_objections)
+        return NativeMessage(
+            message, fields, problems, _line(first), tuple(faults.doubts), faults.build_objections
+        )
 
-    def _read_header(self, header: etree._Element, faults: Faults) -> Fields:
+    def _read_header(self, header: etree._Element, faults: IsoFindings) -> Fields:
         """The header's fields; one that is no version of ours has what has the same names."""
-        version = message_of(header)
-        if known(version) not in HEADERS:
+        version = get_message_type(header)
+        if resolve_version(version) not in HEADERS:
             said = f"not a header known here, read as {HEADERS[-1]}: send that"
             namespace = etree.QName(header).namespace or ""
             fault = partial(problem_at, header, "AppHdr/@xmlns", Rule.UNSUPPORTED, said, namespace)
@@ -182,28 +195,28 @@ class Iso20022:
             version = HEADERS[-1]
         return self._read(header, version, faults)
 
-    def _read(self, top: etree._Element, message: str, faults: Faults) -> Fields:
+    def _read(self, top: etree._Element, message: str, faults: IsoFindings) -> Fields:
         """The fields of a Document below its message root, or of an AppHdr; faults are added."""
-        member = tree(known(message) or message)
+        member = load_tree(resolve_version(message) or message)
         before = len(faults.doubts) + len(faults.objections)
-        fields = sound_fields(top, message) if message in TREES else None
+        fields = read_fields_fast(top, message) if message in TREES else None
         if fields is None:
-            fields = DocumentReader(top, faults).fields(top, group_of(member))
+            fields = DocumentReader(top, faults).fields(top, get_group(member))
         if self._schemas is not None and len(faults.doubts) + len(faults.objections) == before:
             faults.doubts.extend(self._schemas.problems(top, message))
         if member.name != "Document":
             return fields
-        body = fields.get(next(iter(group_of(member).members)), {})
+        body = fields.get(next(iter(get_group(member).members)), {})
         assert isinstance(body, dict)
-        return FieldsOfShape(body, fields.shape) if isinstance(fields, FieldsOfShape) else body
+        return ShapedFields(body, fields.shape) if isinstance(fields, ShapedFields) else body
 
-    def _written(self, message: Decoded) -> list[etree._Element]:
+    def _written(self, message: NativeMessage) -> list[etree._Element]:
         """Build the AppHdr, if any, and the Document. Both are validated by reading them back."""
         body = dict(message.fields)
         header = body.pop("AppHdr", None)
         if message.message not in MESSAGES:
             raise ValueError(f"{message.message}: not among {', '.join(MESSAGES)}")
-        root_name = next(iter(group_of(tree(message.message)).members))
+        root_name = next(iter(get_group(load_tree(message.message)).members))
         version = self._versions.get(message.message[:NAME_LENGTH], message.message)
         elements = [self._element(version, {root_name: body})]
         if header is not None and self._has_header:
@@ -212,10 +225,10 @@ class Iso20022:
         return elements
 
     def _element(self, message: str, fields: Fields) -> etree._Element:
-        member, namespace = tree(message), NAMESPACE + message
+        member, namespace = load_tree(message), NAMESPACE + message
         top = etree.Element(f"{{{namespace}}}{member.name}", nsmap={None: namespace})
-        write(top, fields, group_of(member))
-        faults = Faults()
+        write(top, fields, get_group(member))
+        faults = IsoFindings()
         self._read(top, message, faults)
         if faults:
             said = "; ".join(f"{fault.field} {fault.text}" for fault in faults.every)
@@ -225,18 +238,20 @@ class Iso20022:
 
 def _with_header(header: Fields, body: Fields) -> Fields:
     fields: Fields = {"AppHdr": dict(header), **body}
-    if isinstance(header, FieldsOfShape) and isinstance(body, FieldsOfShape):
-        return FieldsOfShape(fields, (header.shape, body.shape))
+    if isinstance(header, ShapedFields) and isinstance(body, ShapedFields):
+        return ShapedFields(fields, (header.shape, body.shape))
     return fields
 
 
-def _signers(certificates: bytes) -> "Signers":
-    from adapters.formats.iso20022.signature import Signers  # noqa: PLC0415 - few clients sign
+def _signers(certificates: bytes) -> "SignatureVerifier":
+    from adapters.formats.iso20022.signature import SignatureVerifier  # noqa: PLC0415 - few clients sign
 
-    return Signers(certificates)
+    return SignatureVerifier(certificates)
 
 
-def _business_file(messages: Sequence[Decoded], roots: Sequence[list[etree._Element]]) -> etree._Element:
+def _business_file(
+    messages: Sequence[NativeMessage], roots: Sequence[list[etree._Element]]
+) -> etree._Element:
     """A head.002 file; its reference and time are those of its first message's header.
 
     A Pyld holds exactly one element, so AppHdr and Document stand together in one of no namespace.
@@ -252,7 +267,7 @@ def _business_file(messages: Sequence[Decoded], roots: Sequence[list[etree._Elem
         "ApplSpcfcs": {"TtlNbOfDocs": str(len(roots))},
         "PyldTp": "ISO20022",
     }
-    write(described, description, group_of(group_of(tree(BUSINESS_FILE)).members["PyldDesc"]))
+    write(described, description, get_group(get_group(load_tree(BUSINESS_FILE)).members["PyldDesc"]))
     for elements in roots:
         payload = etree.SubElement(root, f"{{{namespace}}}Pyld")
         etree.SubElement(payload, "Message", nsmap={None: ""}).extend(elements)
@@ -266,25 +281,25 @@ def _bytes(root: etree._Element, *, declared: bool = True) -> bytes:
 def _whole(element: etree._Element, message: str) -> etree._Element:
     """Return the element if it is a Document, or wrap it in one if it is a message's own root."""
     name = etree.QName(element)
-    if name.localname not in group_of(tree(known(message) or message)).members:
+    if name.localname not in get_group(load_tree(resolve_version(message) or message)).members:
         return element
     document = etree.Element(etree.QName(name.namespace, "Document"))
     document.append(element)
     return document
 
 
-def _message_by_root(document: etree._Element, faults: Faults) -> str:
+def _message_by_root(document: etree._Element, faults: IsoFindings) -> str:
     """The message of a Document without a namespace, by the name of the element in it; empty if none."""
     name = etree.QName(document[0]).localname if len(document) else ""
     for message in _newest():
-        if name in group_of(tree(message)).members:
+        if name in get_group(load_tree(message)).members:
             said = f"no namespace, read as {message}: send it"
             faults.objections.append(partial(problem_at, document, "Document/@xmlns", Rule.REQUIRED, said))
             return message
     return ""
 
 
-def _check_named(header: etree._Element | None, message: str, faults: Faults) -> None:
+def _check_named(header: etree._Element | None, message: str, faults: IsoFindings) -> None:
     """Compare the message with what its header names: another is a mistake, another version is not."""
     named = header.find("{*}MsgDefIdr") if header is not None else None
     text = (named.text or "").strip() if named is not None else ""

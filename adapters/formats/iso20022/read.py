@@ -18,8 +18,8 @@ from typing import Any
 from lxml import etree
 
 from adapters.format import Fields, Value
-from adapters.formats.iso20022.facets import XML_SPACE, Text
-from adapters.formats.iso20022.tree import AnyElement, ElementGroup, GroupElement, Node, Valued
+from adapters.formats.iso20022.facets import XML_SPACE, SimpleType
+from adapters.formats.iso20022.tree import AnyElement, ElementGroup, GroupElement, Node, TextWithAttributes
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
 
 SCHEMA_INSTANCE = "{http://www.w3.org/2001/XMLSchema-instance}"
@@ -37,29 +37,29 @@ BIC_NAMES = ("AnyBIC", "BIC", "BICFI", "BICOrBEI")
 
 
 @dataclass(frozen=True, slots=True)
-class Faults:
+class IsoFindings:
     """The faults found in an ISO 20022 message, grouped by their consequence.
 
     problems: the message is unintelligible or false, and is rejected. doubts: an element is invalid for its
     type, or is repeated with different values; the message is rejected if its mapping reads that element.
     objections: deviations from the standard whose meaning is clear, such as a wrong order or an unknown or
-    missing element. The mapping decides whether they matter, and they are built only on demand. room: the
-    maximum number of objections that are stored.
+    missing element. The mapping decides whether they matter, and they are built only on demand.
+    objections_max: the maximum number of objections that are stored.
     """
 
     problems: list[Problem] = field(default_factory=list)
     doubts: list[Problem] = field(default_factory=list)
     objections: list[Callable[[], Problem]] = field(default_factory=list)
-    room: int = PROBLEMS_PER_MESSAGE_MAX
+    objections_max: int = PROBLEMS_PER_MESSAGE_MAX
 
-    def made_objections(self) -> tuple[Problem, ...]:
+    def build_objections(self) -> tuple[Problem, ...]:
         """Build the deferred objections as problems, up to the limit for one message."""
         return tuple(make() for make in self.objections[:PROBLEMS_PER_MESSAGE_MAX])
 
     @property
     def every(self) -> tuple[Problem, ...]:
         """All problems, doubts and objections, in that order."""
-        return (*self.problems, *self.doubts, *self.made_objections())
+        return (*self.problems, *self.doubts, *self.build_objections())
 
     def __bool__(self) -> bool:
         """Return whether any fault was found."""
@@ -73,11 +73,11 @@ class DocumentReader:
     ("TradDtls/Sd"); in any other element they start with its name ("AppHdr/BizMsgIdr").
     """
 
-    def __init__(self, top: etree._Element, faults: Faults | None = None) -> None:
+    def __init__(self, top: etree._Element, faults: IsoFindings | None = None) -> None:
         namespace = etree.QName(top).namespace
         self._top = top
         self._prefix = f"{{{namespace}}}" if namespace else ""
-        self.faults = Faults() if faults is None else faults
+        self.faults = IsoFindings() if faults is None else faults
         self._elements = 0
 
     def fields(self, element: etree._Element, group: ElementGroup) -> Fields:
@@ -129,11 +129,11 @@ class DocumentReader:
         names = BIC_NAMES if name in BIC_NAMES else (name,)
         member = next((group.members[each] for each in names if each in group.members), None)
         if member is not None:
-            self.object(child, Rule.UNKNOWN_FIELD, f"read as {member.name} of the message: send that")
+            self.add_objection(child, Rule.UNKNOWN_FIELD, f"read as {member.name} of the message: send that")
         return member
 
     def _note_twice(self, child: etree._Element, *, differs: bool) -> None:
-        note = self.doubt if differs else self.object
+        note = self.add_doubt if differs else self.add_objection
         note(child, Rule.STRUCTURE, "stands more than once: send it once")
 
     def _add(self, found: Fields, child: etree._Element, member: GroupElement) -> None:
@@ -142,28 +142,28 @@ class DocumentReader:
         several = found.setdefault(member.name, [])
         assert isinstance(several, list)
         if member.most is not None and len(several) >= member.most:
-            self.doubt(child, Rule.STRUCTURE, f"stands too often: send it at most {member.most} times")
+            self.add_doubt(child, Rule.STRUCTURE, f"stands too often: send it at most {member.most} times")
         else:
             several.append({"#": value} if isinstance(value, str) else _part(value))
 
     def _value(self, element: etree._Element, node: Node) -> Value:
-        if isinstance(node, Text):
+        if isinstance(node, SimpleType):
             self._check_plain(element)
             return self._text(element, node, may_lack=True)
         if isinstance(node, ElementGroup):
             return self.fields(element, node)
-        if isinstance(node, Valued):
+        if isinstance(node, TextWithAttributes):
             return {**self._attributes(element, node), "#": self._text(element, node.text)}
         return self._open(element, node)
 
-    def _text(self, element: etree._Element, node: Text, *, may_lack: bool = False) -> str:
+    def _text(self, element: etree._Element, node: SimpleType, *, may_lack: bool = False) -> str:
         """Read and check a text. may_lack: it may be empty, unlike an amount, which may have been lost."""
         text = element.text or ""
         if node.trimmed:
             text = text.strip(XML_SPACE)
         if len(element):
             said = f"holds {etree.QName(element[0]).localname}: send a text without elements"
-            self.doubt(element, Rule.UNKNOWN_FIELD, said)
+            self.add_doubt(element, Rule.UNKNOWN_FIELD, said)
             return text
         fault = node.check(text)
         if fault is None:
@@ -171,25 +171,25 @@ class DocumentReader:
         plain = text.strip(XML_SPACE)
         for meant in (plain, plain.upper()):
             if meant != text and node.check(meant) is None:
-                self.object(element, *fault, value=text)
+                self.add_objection(element, *fault, value=text)
                 return meant
         if may_lack and not plain:
-            self.object(element, *fault, value=text)
+            self.add_objection(element, *fault, value=text)
             return plain
-        self.doubt(element, *fault, value=text)
+        self.add_doubt(element, *fault, value=text)
         return text
 
-    def _attributes(self, element: etree._Element, node: Valued) -> Fields:
+    def _attributes(self, element: etree._Element, node: TextWithAttributes) -> Fields:
         found: Fields = {}
         for name, text in node.attributes.items():
             value = element.get(name)
             if value is None:
-                self.doubt(element, Rule.REQUIRED, f"no attribute {name}: send it", below=f"@{name}")
+                self.add_doubt(element, Rule.REQUIRED, f"no attribute {name}: send it", below=f"@{name}")
                 continue
             found[f"@{name}"] = value
             fault = text.check(value)
             if fault is not None:
-                self.doubt(element, *fault, value=value, below=f"@{name}")
+                self.add_doubt(element, *fault, value=value, below=f"@{name}")
         if len(element.attrib) > len(found):
             self._check_plain(element, known=node.attributes)
         return found
@@ -199,40 +199,42 @@ class DocumentReader:
         for text in (element.text, *(child.tail for child in element)):
             self._check_no_text(element, text)
         if len(element) != 1:
-            self.object(element, Rule.STRUCTURE, f"holds {len(element)} elements: send exactly one")
+            self.add_objection(element, Rule.STRUCTURE, f"holds {len(element)} elements: send exactly one")
             return {}
         [content] = element
         if node.namespace not in ("##any", etree.QName(content).namespace):
-            self.object(content, Rule.UNKNOWN_FIELD, f"not of {node.namespace}: send an element of it")
+            self.add_objection(content, Rule.UNKNOWN_FIELD, f"not of {node.namespace}: send an element of it")
         return {"#xml": etree.tostring(content, encoding="unicode", with_tail=False)}
 
-    def _check_plain(self, element: etree._Element, known: dict[str, Text] | None = None) -> None:
+    def _check_plain(self, element: etree._Element, known: dict[str, SimpleType] | None = None) -> None:
         """Report attributes that are neither known nor mere hints."""
         names = element.keys()
         if not names:
             return
         if len(names) > ATTRIBUTES_MAX:  # to look at one takes the longer the more there are
-            self.object(element, Rule.TOO_LARGE, f"{len(names)} attributes: leave them out")
+            self.add_objection(element, Rule.TOO_LARGE, f"{len(names)} attributes: leave them out")
             return
         for name in map(str, names):
             if name not in HINTS and name not in (known or ()):
                 below = f"@{etree.QName(name).localname}"
                 text = "attribute not known here: leave it out"
-                self.object(element, Rule.UNKNOWN_FIELD, text, value=element.get(name) or "", below=below)
+                self.add_objection(
+                    element, Rule.UNKNOWN_FIELD, text, value=element.get(name) or "", below=below
+                )
 
     def _check_no_text(self, element: etree._Element, text: str | None) -> None:
         if text is not None and text.strip(XML_SPACE):
             said = "text between elements: send it within the element it belongs to, or leave it out"
-            self.doubt(element, Rule.STRUCTURE, said, value=text.strip(XML_SPACE))
+            self.add_doubt(element, Rule.STRUCTURE, said, value=text.strip(XML_SPACE))
 
     def _check_order(
         self, child: etree._Element, member: GroupElement, last: GroupElement, group: ElementGroup
     ) -> None:
         if group.is_choice:
             said = f"cannot be sent together with {last.name}: send only one of the two"
-            self.doubt(child, Rule.STRUCTURE, said)
+            self.add_doubt(child, Rule.STRUCTURE, said)
         elif member.order < last.order:
-            self.object(child, Rule.STRUCTURE, f"in the wrong place: send it before {last.name}")
+            self.add_objection(child, Rule.STRUCTURE, f"in the wrong place: send it before {last.name}")
 
     def _check_required(
         self, element: etree._Element, group: ElementGroup, found: Fields, astray: set[str]
@@ -240,11 +242,11 @@ class DocumentReader:
         """Report missing elements, except those already reported as unknown."""
         if group.is_choice:
             if group.required and not found and not astray:
-                self.object(element, Rule.REQUIRED, f"nothing within: send one of {_named(group)}")
+                self.add_objection(element, Rule.REQUIRED, f"nothing within: send one of {_named(group)}")
             return
         for name in group.required:
             if name not in found and name not in astray:
-                self.object(element, Rule.REQUIRED, "missing: send it", below=name)
+                self.add_objection(element, Rule.REQUIRED, "missing: send it", below=name)
 
     def _report_unknown(self, child: etree._Element, group: ElementGroup) -> None:
         """Object to an element that the tree does not know; money in it must not get lost."""
@@ -252,7 +254,7 @@ class DocumentReader:
             if len(self.faults.problems) < PROBLEMS_PER_MESSAGE_MAX:
                 said = f"an amount that is not known here: send it in one of {_named(group)}"
                 self.faults.problems.append(self._problem(child, Rule.UNKNOWN_FIELD, said, "", ""))
-        elif len(self.faults.objections) < self.faults.room:
+        elif len(self.faults.objections) < self.faults.objections_max:
             self.faults.objections.append(partial(self._unknown, child, group))
 
     def _unknown(self, child: etree._Element, group: ElementGroup) -> Problem:
@@ -262,7 +264,7 @@ class DocumentReader:
             said = f"of the namespace {shortened(space or 'none')}: send it in the message's own"
         return self._problem(child, Rule.UNKNOWN_FIELD, said, "", "")
 
-    def doubt(
+    def add_doubt(
         self, element: etree._Element, rule: Rule, text: str, *, value: str = "", below: str = ""
     ) -> None:
         """Record that the value of `element`, or of the path `below` it, is invalid or ambiguous."""
@@ -273,15 +275,15 @@ class DocumentReader:
             said = f"more than {PROBLEMS_PER_MESSAGE_MAX} faults: mend these first"
             self.faults.problems.append(self._problem(self._top, Rule.STRUCTURE, said, "", ""))
 
-    def object(
+    def add_objection(
         self, element: etree._Element, rule: Rule, text: str, *, value: str = "", below: str = ""
     ) -> None:
         """Record a deviation from the standard that leaves the meaning clear."""
-        if len(self.faults.objections) < self.faults.room:
+        if len(self.faults.objections) < self.faults.objections_max:
             self.faults.objections.append(partial(self._problem, element, rule, text, value, below))
 
     def _problem(self, element: etree._Element, rule: Rule, text: str, value: str, below: str) -> Problem:
-        return problem_at(element, path_of(element, self._top, below), rule, text, value)
+        return problem_at(element, format_path(element, self._top, below), rule, text, value)
 
 
 def problem_at(element: etree._Element | None, where: str, rule: Rule, text: str, value: str = "") -> Problem:
@@ -295,7 +297,7 @@ def problem_at(element: etree._Element | None, where: str, rule: Rule, text: str
     )
 
 
-def path_of(element: etree._Element, top: etree._Element, below: str = "") -> str:
+def format_path(element: etree._Element, top: etree._Element, below: str = "") -> str:
     """Format the path from `top` to `element`, or to `below` it, such as "Refs[2]/Ref/BlckId"."""
     steps: list[str] = [below] if below else []
     at: etree._Element | None = element

@@ -9,11 +9,11 @@ from threading import Lock
 
 from lxml import etree
 
-from adapters.formats.iso20022.read import path_of, problem_at
+from adapters.formats.iso20022.read import format_path, problem_at
 from canonical.problems import Problem, Rule
 
 
-class Schemas:
+class XsdSchemas:
     """The official ISO 20022 XSD schemas in an operator's directory, by message type.
 
     Raises ValueError if none of `messages` has a schema there, or a file is not a schema.
@@ -54,7 +54,7 @@ def _schema(path: Path) -> etree.XMLSchema:
 def _problem(top: etree._Element, entry: etree._LogEntry) -> Problem:
     said = entry.message.replace("{" + (etree.QName(top).namespace or "") + "}", "")
     at = _element(top, entry.path)
-    return problem_at(at, path_of(at, top), Rule.STRUCTURE, f"the official schema says: {said}")
+    return problem_at(at, format_path(at, top), Rule.STRUCTURE, f"the official schema says: {said}")
 
 
 def _element(top: etree._Element, path: str | None) -> etree._Element:

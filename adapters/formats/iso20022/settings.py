@@ -9,10 +9,10 @@ from lxml import etree
 from pydantic import AfterValidator
 from typing_extensions import override
 
+from adapters.file_errors import describe_read_error
 from adapters.format import Format, FormatSettings
-from adapters.formats.iso20022.format import WRAPPER, Iso20022
+from adapters.formats.iso20022.format import WRAPPER, Iso20022Format
 from adapters.formats.iso20022.tree import NAME_LENGTH, TREES
-from adapters.unreadable import unreadable
 
 SENT = tuple(message for message in TREES if message.startswith("setr.044."))  # in whatever version
 
@@ -66,7 +66,7 @@ class Iso20022Settings(FormatSettings):
             certificates = self.signed_by.read_bytes() if self.signed_by is not None else None
             return _codec(self.xsd_folder, certificates, self.wrapper, self.header, self.versions)
         except OSError as error:
-            raise ValueError(f"signed_by: {unreadable(self.signed_by or Path(), error)}") from error
+            raise ValueError(f"signed_by: {describe_read_error(self.signed_by or Path(), error)}") from error
 
     @override
     def codec_for_own_messages(self, message: str, layout: Mapping[str, Any]) -> Format:
@@ -81,8 +81,8 @@ def _codec(
     wrapper: str,
     header: bool,  # noqa: FBT001 - lru_cache
     versions: tuple[str, ...],
-) -> Iso20022:
+) -> Iso20022Format:
     """Build a codec. It is cached because schemas are slow to read."""
-    return Iso20022(
+    return Iso20022Format(
         wrapper=wrapper, header=header, versions=versions, xsd_dir=xsd_folder, signed_by=certificates
     )

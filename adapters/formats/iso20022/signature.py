@@ -17,8 +17,8 @@ from signxml.exceptions import InvalidDigest, InvalidSignature
 from signxml.verifier import SignatureConfiguration, VerifyResult, XMLVerifier
 from typing_extensions import override
 
-from adapters.formats.iso20022.envelope import BusinessMessage, found_in
-from adapters.xml_file import parsed
+from adapters.formats.iso20022.envelope import BusinessMessage, find_messages
+from adapters.xml_file import parse_xml
 from canonical.problems import Problem
 
 _METHODS = frozenset(
@@ -37,7 +37,7 @@ _METHODS = frozenset(
 _DIGESTS = frozenset((DigestAlgorithm.SHA256, DigestAlgorithm.SHA384, DigestAlgorithm.SHA512))
 
 
-class Signers:
+class SignatureVerifier:
     """A verifier of XML signatures that holds the certificates allowed to sign a client's messages.
 
     Raises ValueError if `certificates` contains none in PEM form.
@@ -49,7 +49,7 @@ class Signers:
         except ValueError as error:
             raise ValueError(f"signed_by: no certificates in PEM form: {error}") from error
 
-    def signed(self, sent: BusinessMessage, *, is_alone: bool) -> BusinessMessage | str:
+    def verify(self, sent: BusinessMessage, *, is_alone: bool) -> BusinessMessage | str:
         """Verify a message's signature; return its signed content, or a text with the reason for failure.
 
         sent: the message as received, white space included. is_alone: it is the only message in its file,
@@ -67,7 +67,7 @@ class Signers:
                     return _pair(_verified(root, document, certificate))
                 except Exception as error:  # noqa: BLE001 - whatever else a signature may be, it does not hold
                     faults.append(error)
-        return _told(faults)
+        return _describe_failure(faults)
 
 
 def _verified(
@@ -100,8 +100,8 @@ class _Verifier(XMLVerifier):
 
 def _pair(signed: list[VerifyResult]) -> BusinessMessage | str:
     """The header and the Document in the signed bytes."""
-    parts = [parsed(result.signed_data) for result in signed]
-    found = [pair for part in parts if not isinstance(part, Problem) for pair in found_in(part)]
+    parts = [parse_xml(result.signed_data) for result in signed]
+    found = [pair for part in parts if not isinstance(part, Problem) for pair in find_messages(part)]
     headers = [pair.header for pair in found if pair.header is not None]
     documents = [pair.document for pair in found if pair.document is not None]
     if len(headers) != 1 or len(documents) != 1:
@@ -111,7 +111,7 @@ def _pair(signed: list[VerifyResult]) -> BusinessMessage | str:
     return BusinessMessage(headers[0], documents[0])
 
 
-def _told(faults: list[Exception]) -> str:
+def _describe_failure(faults: list[Exception]) -> str:
     if any(isinstance(fault, InvalidDigest) for fault in faults):
         return "the message is not the one that was signed: send it as it was signed, or sign it again"
     if any(isinstance(fault, InvalidSignature) for fault in faults):

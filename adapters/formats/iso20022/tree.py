@@ -11,7 +11,7 @@ from functools import cache
 from importlib import resources
 from typing import TypeAlias, TypedDict, cast
 
-from adapters.formats.iso20022.facets import Facets, Text, text_of
+from adapters.formats.iso20022.facets import Facets, SimpleType, build_simple_type
 
 NAMESPACE = "urn:iso:std:iso:20022:tech:xsd:"
 
@@ -44,7 +44,7 @@ TREES = {
 }
 
 
-def known(message: str) -> str | None:
+def resolve_version(message: str) -> str | None:
     """Return the supported version by which a message type is read: itself, or else the newest.
 
     Return None if `TREES` has no version of the message.
@@ -54,11 +54,11 @@ def known(message: str) -> str | None:
 
 
 @dataclass(frozen=True, slots=True)
-class Valued:
+class TextWithAttributes:
     """The type of an element with text and required attributes, such as an amount and its currency."""
 
-    text: Text
-    attributes: dict[str, Text]
+    text: SimpleType
+    attributes: dict[str, SimpleType]
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +80,7 @@ class ElementGroup:
     required: tuple[str, ...] = ()
 
 
-Node: TypeAlias = Text | Valued | AnyElement | ElementGroup
+Node: TypeAlias = SimpleType | TextWithAttributes | AnyElement | ElementGroup
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +116,7 @@ class _Table(TypedDict):
 
 
 @cache
-def tree(message: str) -> GroupElement:
+def load_tree(message: str) -> GroupElement:
     """Load a message type's element tree, and return its root: "Document", "AppHdr" or "Xchg".
 
     Raises KeyError if the message is not in `TREES`.
@@ -137,7 +137,7 @@ def _as_reversal(table: _Table) -> _Table:
     return table
 
 
-def group_of(member: GroupElement) -> ElementGroup:
+def get_group(member: GroupElement) -> ElementGroup:
     """Return the sequence or choice of an element's children. Asserts that it has one."""
     assert isinstance(member.node, ElementGroup), member.name
     return member.node
@@ -162,15 +162,15 @@ class _Compiler:
                 self._make_part(kind, self._table["parts"][kind])
         return self._nodes[kind]
 
-    def _text(self, kind: str) -> Text:
-        return text_of(self._table["texts"][kind])
+    def _text(self, kind: str) -> SimpleType:
+        return build_simple_type(self._table["texts"][kind])
 
     def _make_part(self, kind: str, part: _PartTable) -> None:
         if "any" in part:
             self._nodes[kind] = AnyElement(part["any"])
         elif "text" in part:
             attributes = {name: self._text(of) for name, of in part.get("attributes", {}).items()}
-            self._nodes[kind] = Valued(self._text(part["text"]), attributes)
+            self._nodes[kind] = TextWithAttributes(self._text(part["text"]), attributes)
         else:
             # Known before its members are made: a type may hold itself.
             group = self._nodes[kind] = ElementGroup(is_choice="choice" in part)

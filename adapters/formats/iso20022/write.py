@@ -7,8 +7,8 @@ raises ValueError with its path.
 from lxml import etree
 
 from adapters.format import Fields, Value
-from adapters.formats.iso20022.facets import Text
-from adapters.formats.iso20022.tree import ElementGroup, GroupElement, Node, Valued
+from adapters.formats.iso20022.facets import SimpleType
+from adapters.formats.iso20022.tree import ElementGroup, GroupElement, Node, TextWithAttributes
 
 # Foreign content comes from the caller, but it is text all the same: no entities, no network.
 _FOREIGN = etree.XMLParser(resolve_entities=False, no_network=True, load_dtd=False, huge_tree=False)
@@ -41,19 +41,19 @@ def _values(value: Value, member: GroupElement, where: str) -> list[Value]:
 
 
 def _fill(element: etree._Element, value: Value, node: Node, where: str) -> None:
-    if isinstance(node, Text):
+    if isinstance(node, SimpleType):
         element.text = value if isinstance(value, str) else _only(value, "#", where)
     elif not isinstance(value, dict):
         raise ValueError(f"{where}: a part is wanted, not a text or a list")
     elif isinstance(node, ElementGroup):
         write(element, value, node, where)
-    elif isinstance(node, Valued):
+    elif isinstance(node, TextWithAttributes):
         _fill_valued(element, value, node, where)
     else:
         _fill_open(element, value, where)
 
 
-def _fill_valued(element: etree._Element, value: Fields, node: Valued, where: str) -> None:
+def _fill_valued(element: etree._Element, value: Fields, node: TextWithAttributes, where: str) -> None:
     rest = dict(value)
     for name in node.attributes:
         attribute = rest.pop(f"@{name}", None)

@@ -11,14 +11,14 @@ import json
 from collections.abc import Iterator, Sequence
 from itertools import islice
 
-from adapters.characters import UndecodableError, text_of
+from adapters.charsets import UndecodableError, decode_text
 from adapters.document_layout import DEPTH_MAX, MESSAGES_MAX, TOO_MANY
-from adapters.format import Decoded
-from adapters.formats.json.faults import why_invalid
+from adapters.format import NativeMessage
 from adapters.formats.json.layout import JsonLayout
-from adapters.formats.json.read import JsonReader, OddError
-from adapters.formats.json.write import written
-from adapters.json_text import is_deeper
+from adapters.formats.json.read import AmbiguousJsonError, JsonReader
+from adapters.formats.json.syntax_errors import explain_syntax_error
+from adapters.formats.json.write import write_document
+from adapters.json_depth import exceeds_depth
 from canonical.problems import Rule
 
 BYTES_MAX = 20_000_000
@@ -27,25 +27,25 @@ VALUES_MAX = 2_000_000  # a file of nothing but commas would fill the memory
 _NAMES_MIN = 3  # of a message that stands alone: fewer are what stands around messages
 
 
-class Json:
+class JsonFormat:
     """The codec of client-defined JSON documents of one layout."""
 
     def __init__(self, layout: JsonLayout) -> None:
         self._layout = layout
 
-    def decode(self, raw: bytes) -> tuple[Decoded, ...]:
+    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode a file's messages in order; an unusable file gives one message without fields."""
         if len(raw) > BYTES_MAX:
             text = f"The file has {len(raw):,} bytes, and the limit is {BYTES_MAX:,}: split it."
             return (self._layout.refused(Rule.TOO_LARGE, text),)
         try:
-            text = text_of(raw, self._layout.encoding).rstrip("\0\x1a \t\r\n")
+            text = decode_text(raw, self._layout.encoding).rstrip("\0\x1a \t\r\n")
         except UndecodableError as error:
             return (self._layout.refused(Rule.UNDECODABLE, f"{error}", error.line),)
         if text.count(",") + text.count("[") + text.count("{") > VALUES_MAX:
             said = f"The file has more than {VALUES_MAX:,} values; split it."
             return (self._layout.refused(Rule.TOO_LARGE, said),)
-        if is_deeper(text, DEPTH_MAX):
+        if exceeds_depth(text, DEPTH_MAX):
             said = f"Objects and lists stand in one another deeper than {DEPTH_MAX} levels; send fewer."
             return (self._layout.refused(Rule.TOO_LARGE, said),)
         reader = JsonReader(self._layout.places)
@@ -54,13 +54,13 @@ class Json:
             found = self._bare(text)
         if len(found) > MESSAGES_MAX:
             return (self._layout.refused(Rule.TOO_LARGE, TOO_MANY),)
-        return found or (self._layout.nothing_found(),)
+        return found or (self._layout.reject_empty(),)
 
-    def encode(self, messages: Sequence[Decoded]) -> bytes:
+    def encode(self, messages: Sequence[NativeMessage]) -> bytes:
         """Encode messages as JSON in the character set of the layout."""
-        return written(messages, self._layout).encode(self._layout.encoding)
+        return write_document(messages, self._layout).encode(self._layout.encoding)
 
-    def _bare(self, text: str) -> tuple[Decoded, ...]:
+    def _bare(self, text: str) -> tuple[NativeMessage, ...]:
         """Read messages that lack the enclosing structure that the layout expects."""
         if len(self._layout.places) > 1:  # nobody knows of which kind they are
             return ()
@@ -69,20 +69,20 @@ class Json:
         is_message = len(found) > 1 or any(len(one.fields) >= _NAMES_MIN for one in found)
         return found if is_message or text.lstrip().startswith("[") else ()
 
-    def _messages(self, text: str, reader: JsonReader) -> Iterator[Decoded]:
+    def _messages(self, text: str, reader: JsonReader) -> Iterator[NativeMessage]:
         """Read a file's messages, line by line if each line is a document."""
         lines = text.split("\n")
         is_lines = len(lines) > 1 and all(map(_is_whole, lines[:-1]))
         for number, document in enumerate(lines if is_lines else [text], start=1):
             yield from self._read(reader, document, number)
 
-    def _read(self, reader: JsonReader, document: str, line: int) -> Sequence[Decoded]:
+    def _read(self, reader: JsonReader, document: str, line: int) -> Sequence[NativeMessage]:
         try:
             return reader.read(document, line)
         except json.JSONDecodeError as error:
-            text = f"This is not valid JSON: {why_invalid(error)}."
+            text = f"This is not valid JSON: {explain_syntax_error(error)}."
             return (self._layout.refused(Rule.STRUCTURE, text, line + error.lineno - 1),)
-        except OddError as error:
+        except AmbiguousJsonError as error:
             return (self._layout.refused(error.problem.rule, error.problem.text, line, error.problem.value),)
 
 

@@ -20,17 +20,17 @@ class JsonLayout(DocumentLayout):
     lines: bool = False
 
 
-def name_in_places(name: str) -> str:
+def escape_name(name: str) -> str:
     """Escape a JSON key for use in a mapping's field paths: "/" becomes %2F, and so on."""
-    name = whole_characters(name)
+    name = drop_surrogates(name)
     return _SPECIAL.sub(lambda found: f"%{ord(found[0][0]):02X}", name) if name else "%"
 
 
-def whole_characters(text: str) -> str:
+def drop_surrogates(text: str) -> str:
     """Remove lone surrogates from a text. JSON can express them, but no other format can."""
     return text if text.isascii() or text.isprintable() else text.encode("utf-8", "ignore").decode()
 
 
-def name_in_json(name: str) -> str:
+def unescape_name(name: str) -> str:
     """Convert an escaped name in a mapping's field path back to its JSON key."""
     return _WRITTEN.sub(lambda found: chr(int(found[1], 16)), name) if name != "%" else ""

@@ -13,23 +13,23 @@ from typing import Any, NoReturn
 
 from adapters.bounded_problem import build_problem
 from adapters.document_layout import (
-    AROUND,
+    ENCLOSING,
     MESSAGES_MAX,
     TEXT,
     TOO_MANY,
     WHOLE_FILE,
     Place,
-    without_nothing_around,
+    drop_empty_parent,
 )
-from adapters.format import Decoded, Fields
-from adapters.formats.json.layout import name_in_places, whole_characters
+from adapters.format import Fields, NativeMessage
+from adapters.formats.json.layout import drop_surrogates, escape_name
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
 
 _SPACES = re.compile(r"[ \t\r\n]*+")
 _EXPONENT_MAX = 30  # beyond it a number is no amount, and is left as it is
 
 
-class OddError(Exception):
+class AmbiguousJsonError(Exception):
     """The JSON around the messages is ambiguous, for example because a key is repeated."""
 
     def __init__(self, problem: Problem) -> None:
@@ -51,14 +51,14 @@ class JsonReader:
             object_pairs_hook=self._fields, parse_float=_digits, parse_int=str, parse_constant=str
         )
 
-    def read(self, text: str, line: int = 1) -> list[Decoded]:
+    def read(self, text: str, line: int = 1) -> list[NativeMessage]:
         """Read the messages of all JSON documents in `text`, which starts at `line` of its file.
 
-        Raises JSONDecodeError or OddError.
+        Raises JSONDecodeError or AmbiguousJsonError.
         """
         self._text, self._line, self._counted = text, line, 0
         self._odd: list[Problem] = []
-        self._found: list[Decoded] = []
+        self._found: list[NativeMessage] = []
         at = self._next(0)
         while at < len(text):
             at = self._next(self._part(at, self._places, None))
@@ -75,7 +75,7 @@ class JsonReader:
         if is_list:
             return self._entries(at, "]", lambda entry: self._part(entry, places, around))
         if self._text.startswith("{", at):
-            own: Fields = {} if around is None else {AROUND: around}
+            own: Fields = {} if around is None else {ENCLOSING: around}
             names: set[str] = set()
             return self._entries(at, "}", lambda entry: self._named(entry, places, own, names))
         if around is None:
@@ -105,16 +105,16 @@ class JsonReader:
             self._fail("Expecting ':' delimiter", at)
         at, name = self._next(at + 1), self._name(name)
         if name in names:
-            raise OddError(_twice(name))
+            raise AmbiguousJsonError(_twice(name))
         names.add(name)
         if within := {place[1:]: kind for place, kind in places.items() if place[0] == name}:
             self.has_place = True
             return self._part(at, within, own)
         value, at = self._value(at)
         if self._odd:
-            raise OddError(self._odd[0])
+            raise AmbiguousJsonError(self._odd[0])
         if value is not None:
-            own[name] = self._told(name, value)
+            own[name] = self._convert(name, value)
         return at
 
     def _message(self, at: int, kind: str, around: Fields | None) -> int:
@@ -123,7 +123,7 @@ class JsonReader:
         value, end = self._value(at)
         problems, self._odd = self._odd, []
         if isinstance(value, dict) and value:
-            fields = without_nothing_around({**value, AROUND: around} if around is not None else value)
+            fields = drop_empty_parent({**value, ENCLOSING: around} if around is not None else value)
         elif value is None:
             return end
         else:
@@ -131,9 +131,9 @@ class JsonReader:
             shown = shortened(value) if isinstance(value, str) else ""
             problems = [build_problem(field=WHOLE_FILE, value=shown, rule=Rule.STRUCTURE, text=text)]
         if len(self._found) == MESSAGES_MAX:
-            raise OddError(build_problem(field=WHOLE_FILE, rule=Rule.TOO_LARGE, text=TOO_MANY))
+            raise AmbiguousJsonError(build_problem(field=WHOLE_FILE, rule=Rule.TOO_LARGE, text=TOO_MANY))
         told = [problem.model_copy(update={"line": self._line}) for problem in problems]
-        self._found.append(Decoded(kind, fields, tuple(told[:PROBLEMS_PER_MESSAGE_MAX]), self._line))
+        self._found.append(NativeMessage(kind, fields, tuple(told[:PROBLEMS_PER_MESSAGE_MAX]), self._line))
         return end
 
     def _value(self, at: int) -> tuple[Any, int]:
@@ -146,17 +146,17 @@ class JsonReader:
         if len(names) < len(pairs):
             every = Counter(self._name(name) for name, _ in pairs)
             self._odd += [_twice(name) for name, times in every.items() if times > 1]
-        return {name: self._told(name, value) for name, value in names.items() if value is not None}
+        return {name: self._convert(name, value) for name, value in names.items() if value is not None}
 
     def _name(self, name: str) -> str:
         if name not in self._names:
-            self._names[name] = name_in_places(name)
+            self._names[name] = escape_name(name)
         return self._names[name]
 
-    def _told(self, name: str, value: Any) -> Any:
+    def _convert(self, name: str, value: Any) -> Any:
         """Convert a JSON value to the form that mappings use."""
         if isinstance(value, str):
-            text = whole_characters(value)
+            text = drop_surrogates(value)
             if len(text) != len(value):
                 said = "It has only half of a character; send whole ones."
                 found = build_problem(field=name, value=text, rule=Rule.MALFORMED, text=said)
@@ -169,7 +169,7 @@ class JsonReader:
     def _entry(self, name: str, value: Any) -> Fields:
         if value is None:
             return {}
-        return value if isinstance(value, dict) else {TEXT: self._told(name, value)}
+        return value if isinstance(value, dict) else {TEXT: self._convert(name, value)}
 
     def _next(self, at: int) -> int:
         """Where the next character stands that is no space."""

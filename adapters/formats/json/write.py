@@ -4,15 +4,15 @@ import json
 import re
 from collections.abc import Iterable, Sequence
 
-from adapters.document_layout import AROUND, TEXT, Place
-from adapters.format import Decoded, Fields, Value
-from adapters.formats.json.layout import JsonLayout, name_in_json
+from adapters.document_layout import ENCLOSING, TEXT, Place
+from adapters.format import Fields, NativeMessage, Value
+from adapters.formats.json.layout import JsonLayout, unescape_name
 
 _WORDS = ("true", "false")
 _NUMBER = re.compile(r"-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?")
 
 
-def written(messages: Sequence[Decoded], layout: JsonLayout) -> str:
+def write_document(messages: Sequence[NativeMessage], layout: JsonLayout) -> str:
     """Format messages as one JSON document, or as one document per line if the layout says so."""
     writer = _JsonWriter(layout)
     if layout.lines:
@@ -28,9 +28,9 @@ class _JsonWriter:
     def __init__(self, layout: JsonLayout) -> None:
         self._layout = layout
 
-    def document(self, messages: Sequence[Decoded], margin: str) -> str:
+    def document(self, messages: Sequence[NativeMessage], margin: str) -> str:
         """The document, with what stands around the messages."""
-        place = self._layout.place_of(messages[0].message)
+        place = self._layout.path_for(messages[0].message)
         if not place:
             [first, *others] = (message.fields for message in messages)
             return self._value([first, *others] if others else first, "", margin)
@@ -41,21 +41,23 @@ class _JsonWriter:
         return self._around(messages, place, levels[::-1], margin)
 
     def _around(
-        self, messages: Sequence[Decoded], place: Place, levels: Sequence[Fields], margin: str
+        self, messages: Sequence[NativeMessage], place: Place, levels: Sequence[Fields], margin: str
     ) -> str:
         inner = _further(margin)
-        names = [self._named(name, value, "", inner) for name, value in levels[0].items() if name != AROUND]
+        names = [
+            self._named(name, value, "", inner) for name, value in levels[0].items() if name != ENCLOSING
+        ]
         [name, *rest] = place
         if rest:
             within = self._around(messages, tuple(rest), levels[1:], inner)
         else:
             entries = (self._value(message.fields, "", _further(inner)) for message in messages)
             within = _enclosed("[]", entries, inner)
-        return _enclosed("{}", [*names, f"{self._text(name_in_json(name))}: {within}"], margin)
+        return _enclosed("{}", [*names, f"{self._text(unescape_name(name))}: {within}"], margin)
 
     def _named(self, name: str, value: Value, holder: str, margin: str) -> str:
         at = f"{holder}/{name}" if holder else name
-        return f"{self._text(name_in_json(name))}: {self._value(value, at, margin)}"
+        return f"{self._text(unescape_name(name))}: {self._value(value, at, margin)}"
 
     def _value(self, value: Value, at: str, margin: str) -> str:
         inner = _further(margin)
@@ -64,7 +66,7 @@ class _JsonWriter:
         if isinstance(value, dict):
             if value.keys() == {TEXT}:
                 return self._value(value[TEXT], at, margin)
-            named = (self._named(name, each, at, inner) for name, each in value.items() if name != AROUND)
+            named = (self._named(name, each, at, inner) for name, each in value.items() if name != ENCLOSING)
             return _enclosed("{}", named, margin)
         is_number = at in self._layout.numbers
         if (is_number or at in self._layout.booleans) and not value:
@@ -83,8 +85,8 @@ class _JsonWriter:
 
 
 def _part(fields: Fields) -> Fields:
-    around = fields.get(AROUND, {})
-    assert isinstance(around, dict), f"{AROUND!r} is what stands around a message"
+    around = fields.get(ENCLOSING, {})
+    assert isinstance(around, dict), f"{ENCLOSING!r} is what stands around a message"
     return around
 
 

@@ -56,7 +56,7 @@ class MessageBlocks:
         return application is not None and application[1] in _ACKNOWLEDGEMENTS
 
 
-def messages_in(text: str) -> Iterator[MessageBlocks]:
+def split_messages(text: str) -> Iterator[MessageBlocks]:
     """Split a file into MT messages, attaching to each any network ACK or NAK that precedes it."""
     receipt: MessageBlocks | None = None
     for found in _all_in(text):
@@ -112,7 +112,7 @@ def _content(text: str, start: int, number: str) -> tuple[str, int, bool]:
     return (text[start : loose.start()], loose.end(), True) if loose else (text[start:limit], limit, False)
 
 
-def header_of(found: MessageBlocks) -> Fields:
+def parse_header(found: MessageBlocks) -> Fields:
     """Parse a message's sender, receiver, type and header reference, omitting those that are absent."""
     first, second = found.blocks.get("1", "").strip(), found.blocks.get("2", "").strip()
     application, message = _APPLICATION.fullmatch(first), _TYPE.match(second)

@@ -87,7 +87,7 @@ _NAME = re.compile(r" ?[a-z_]+:")
 
 
 @dataclass(frozen=True, slots=True)
-class Component:
+class FieldComponent:
     """One component of a SWIFT MT field's format, such as the currency or amount of 19A.
 
     outer, inner: the separators before it, outside and inside the brackets of an optional component. length:
@@ -128,7 +128,7 @@ class FieldFormat:
     """A compiled SWIFT MT field format, with its standard notation and strict and lenient patterns."""
 
     notation: str
-    components: tuple[Component, ...]
+    components: tuple[FieldComponent, ...]
     names: tuple[str, ...]
     strict: re.Pattern[str]
     loose: re.Pattern[str]
@@ -151,15 +151,15 @@ def field_format(tag: str) -> FieldFormat | None:
     return FieldFormat(notation, components, names, re.compile(strict), re.compile(loose))
 
 
-def _piece(part: Component, pattern: str, *, may_lack: bool) -> str:
+def _piece(part: FieldComponent, pattern: str, *, may_lack: bool) -> str:
     return f"{part.outer}(?:{part.inner}({pattern})){'?' if may_lack else ''}"
 
 
-def _component(found: re.Match[str]) -> Component:
+def _component(found: re.Match[str]) -> FieldComponent:
     outer, bracket, inner, name, length, exact, lines, kind, _ = found.groups()
     if not bracket:
         outer, inner = outer + inner, ""
     count = int(lines) if lines else 0
     if count:  # "4*35x": so many lines first
         length, count = lines, int(length)
-    return Component(name, outer, inner, bool(bracket), int(length or 0), bool(exact), count, kind)
+    return FieldComponent(name, outer, inner, bool(bracket), int(length or 0), bool(exact), count, kind)

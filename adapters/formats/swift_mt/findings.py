@@ -29,7 +29,7 @@ class ComponentFault(NamedTuple):
 class MtFindings:
     """An MT message's problems (fatal), doubts (fatal if mapped) and objections (not fatal).
 
-    line: where the message starts in its file, from 1. See `adapters.format.Decoded`.
+    line: where the message starts in its file, from 1. See `adapters.format.NativeMessage`.
     """
 
     line: int | None = None
@@ -40,29 +40,32 @@ class MtFindings:
     def add(self, place: str, finding: ComponentFault) -> None:
         """Record a component's fault in the field at `place`, as a doubt or an objection."""
         place = f"{place}/{finding.component}" if finding.component else place
-        note = self.doubt if finding.doubtful else self.object
+        note = self.add_doubt if finding.doubtful else self.add_objection
         note(place, finding.value, finding.rule, finding.text)
 
-    def refuse(self, place: str, value: str, rule: Rule, text: str) -> None:
+    def add_problem(self, place: str, value: str, rule: Rule, text: str) -> None:
         """Record a problem that makes the message unintelligible, and so rejects it."""
         self._add(self.problems, place, value, rule, text)
 
-    def doubt(self, place: str, value: str, rule: Rule, text: str) -> None:
+    def add_doubt(self, place: str, value: str, rule: Rule, text: str) -> None:
         """Record an ambiguous or invalid field, which rejects the message if its mapping reads it."""
         self._add(self.doubts, place, value, rule, text)
 
-    def object(self, place: str, value: str, rule: Rule, text: str) -> None:
+    def add_objection(self, place: str, value: str, rule: Rule, text: str) -> None:
         """Record a deviation from the standard that leaves the meaning clear."""
         self._add(self.objections, place, value, rule, text)
 
     def _add(self, found: list[Problem], place: str, value: str, rule: Rule, text: str) -> None:
         if len(found) < PROBLEMS_PER_MESSAGE_MAX:
-            place, text = printable(place)[:_PLACE_CHARACTERS_MAX], printable(text)[:_TEXT_CHARACTERS_MAX]
-            said = shortened(printable(value))
+            place, text = (
+                escape_unprintable(place)[:_PLACE_CHARACTERS_MAX],
+                escape_unprintable(text)[:_TEXT_CHARACTERS_MAX],
+            )
+            said = shortened(escape_unprintable(value))
             found.append(Problem(field=place, value=said, rule=rule, text=text, line=self.line))
 
 
-def printable(value: str) -> str:
+def escape_unprintable(value: str) -> str:
     """Replace line feeds with spaces, escape unprintable characters, and cut off a very long text."""
     start = value[: _TEXT_CHARACTERS_MAX + 1].replace("\n", " ")
     return _UNPRINTABLE.sub(lambda found: f"\\x{ord(found[0]) & 0xFF:02x}", start)

@@ -10,13 +10,13 @@ from collections.abc import Sequence
 from functools import partial
 from itertools import chain, islice
 
-from adapters.format import Decoded, Fields, NetworkReceipt
-from adapters.formats.swift_mt.continued import write_messages
-from adapters.formats.swift_mt.envelope import MessageBlocks, header_of, messages_in
+from adapters.format import Fields, NativeMessage, NetworkReceipt
+from adapters.formats.swift_mt.continuation import write_messages
+from adapters.formats.swift_mt.envelope import MessageBlocks, parse_header, split_messages
 from adapters.formats.swift_mt.findings import MtFindings
-from adapters.formats.swift_mt.layout import OTHER, layout
+from adapters.formats.swift_mt.layout import OTHER, load_layout
 from adapters.formats.swift_mt.messages import MESSAGES
-from adapters.formats.swift_mt.network_rules import contradictions, shortcomings
+from adapters.formats.swift_mt.network_rules import check_contradictions, check_omissions
 from adapters.formats.swift_mt.read import read_text
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 
@@ -28,18 +28,18 @@ _INSTRUCTIONS = ("540", "541", "542", "543")
 _OWN_REFERENCE = re.compile(r":20C::SEME//([!-~]{1,35})")
 
 
-class SwiftMt:
+class SwiftMtFormat:
     """The codec of all supported SWIFT MT messages. bytes_max: the size limit of a file."""
 
     def __init__(self, bytes_max: int = BYTES_MAX) -> None:
         self._bytes_max = bytes_max
 
-    def decode(self, raw: bytes) -> tuple[Decoded, ...]:
+    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode each message in a file, with all its problems. Always returns at least one."""
         if len(raw) > self._bytes_max:
             return (_refused(Rule.TOO_LARGE, f"more than {self._bytes_max} bytes: split the file"),)
         text = _text(raw)
-        messages = messages_in(text)
+        messages = split_messages(text)
         read = tuple(_decoded(found) for found in islice(messages, MESSAGES_MAX))
         if next(messages, None) is not None:
             return (_refused(Rule.TOO_LARGE, f"more than {MESSAGES_MAX} messages: split the file"),)
@@ -49,7 +49,7 @@ class SwiftMt:
             return (_refused(Rule.EMPTY, "the file is empty: send at least one message"),)
         return (_refused(Rule.STRUCTURE, "no message: send each with its blocks 1, 2 and 4"),)
 
-    def encode(self, messages: Sequence[Decoded]) -> bytes:
+    def encode(self, messages: Sequence[NativeMessage]) -> bytes:
         """Encode messages with "$" between them, splitting an MT509 that is too long for the network.
 
         Raises ValueError for a value that does not fit: numbers, dates, codes and references are never cut.
@@ -67,34 +67,36 @@ def _text(raw: bytes) -> str:
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
-def _refused(rule: Rule, text: str) -> Decoded:
-    return Decoded("", {}, (Problem(field="file", rule=rule, text=text),))
+def _refused(rule: Rule, text: str) -> NativeMessage:
+    return NativeMessage("", {}, (Problem(field="file", rule=rule, text=text),))
 
 
-def _decoded(found: MessageBlocks) -> Decoded:
+def _decoded(found: MessageBlocks) -> NativeMessage:
     notes = MtFindings(found.line)
-    header = header_of(found)
+    header = parse_header(found)
     kind = str(header.get("type", ""))
-    top = layout(kind)
+    top = load_layout(kind)
     fields: Fields = {"header": header} if header else {}
     if top is None:
         known = ", ".join(PREFIX + message for message in MESSAGES)
         fault = "this message is not handled" if kind else "block 2 has to say which message it is"
-        notes.refuse(
+        notes.add_problem(
             "header/type", kind, Rule.UNSUPPORTED if kind else Rule.REQUIRED, f"{fault}: send one of {known}"
         )
     if found.refused_for is not None:
         advice = "the network has refused this message, so nobody has it: correct it and send it again"
-        notes.refuse("451", found.refused_for, Rule.NOT_ALLOWED, advice)
+        notes.add_problem("451", found.refused_for, Rule.NOT_ALLOWED, advice)
     if "4" not in found.blocks:
-        notes.refuse("text", "", Rule.REQUIRED, "block 4, the text of the message, is missing: send it")
+        notes.add_problem("text", "", Rule.REQUIRED, "block 4, the text of the message, is missing: send it")
     read, is_closed = read_text(found.blocks.get("4", ""), top or OTHER, notes)
     fields.update(read)
     if not (found.is_whole or is_closed):
-        notes.refuse("text", "", Rule.STRUCTURE, "the message is cut off: send all of it, with -} at its end")
+        notes.add_problem(
+            "text", "", Rule.STRUCTURE, "the message is cut off: send all of it, with -} at its end"
+        )
     if top is not None:
-        contradictions(kind, fields, notes)
-    return Decoded(
+        check_contradictions(kind, fields, notes)
+    return NativeMessage(
         PREFIX + kind if kind else "",
         fields,
         tuple(notes.problems),
@@ -114,5 +116,5 @@ def _receipt(found: MessageBlocks) -> NetworkReceipt | None:
 def _objections(kind: str, fields: Fields, notes: MtFindings) -> tuple[Problem, ...]:
     """List deviations from the standard: first in single fields, then in the whole message."""
     whole = MtFindings(notes.line)
-    shortcomings(kind, fields, whole)
+    check_omissions(kind, fields, whole)
     return tuple([*notes.objections, *whole.objections][:PROBLEMS_PER_MESSAGE_MAX])

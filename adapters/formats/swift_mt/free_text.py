@@ -12,7 +12,7 @@ from adapters.formats.swift_mt.field_formats import SET_X
 
 LINE_CHARACTERS = 35
 CUT = "..."
-UNSAYABLE = "."
+REPLACEMENT = "."
 _FOREIGN = re.compile(rf"[^{SET_X}\n]")
 _NEAREST = str.maketrans(
     {
@@ -34,21 +34,21 @@ _NEAREST = str.maketrans(
 _STARTS_NO_LINE = (":", "-")
 
 
-def in_set_x(text: str) -> str:
+def convert_to_set_x(text: str) -> str:
     """Convert a text to SWIFT character set X, replacing characters that the network rejects."""
     if not _FOREIGN.search(text):
         return text
     plain = unicodedata.normalize("NFKD", unicodedata.normalize("NFKC", text).translate(_NEAREST))
-    return _FOREIGN.sub(UNSAYABLE, "".join(sign for sign in plain if not unicodedata.combining(sign)))
+    return _FOREIGN.sub(REPLACEMENT, "".join(sign for sign in plain if not unicodedata.combining(sign)))
 
 
-def text_lines(text: str, lines_max: int, *, starts_line: bool = False, is_name: bool = False) -> list[str]:
+def wrap_text(text: str, lines_max: int, *, starts_line: bool = False, is_name: bool = False) -> list[str]:
     """Wrap a text between words into at most `lines_max` lines of set X, ending any cut with "...".
 
     starts_line: the text also begins a line of the message. No such line may start with a colon or hyphen, so
     a space is put before these. is_name: no line ends with a slash, and no slashes are doubled.
     """
-    plain = in_set_x(text)
+    plain = convert_to_set_x(text)
     if is_name:
         plain = re.sub(r"/{2,}", "/", plain)
     lines = _wrapped(plain, LINE_CHARACTERS)
@@ -63,7 +63,7 @@ def text_lines(text: str, lines_max: int, *, starts_line: bool = False, is_name:
     if len(lines) > lines_max:
         last = lines[lines_max - 1][: LINE_CHARACTERS - len(CUT)]
         lines[lines_max - 1 :] = [last + CUT]
-    return lines or [UNSAYABLE]
+    return lines or [REPLACEMENT]
 
 
 def _wrapped(text: str, width: int) -> list[str]:

@@ -19,7 +19,7 @@ class FieldInSequence:
 
 
 @dataclass(slots=True, eq=False)
-class Sequence:
+class MtSequence:
     """The layout of a SWIFT MT sequence, from a 16R to its 16S, or of a whole message.
 
     places: its fields by name, "20SEME", or "20?" for other qualifiers. one_of: sets that need one present.
@@ -31,7 +31,7 @@ class Sequence:
     is_repeated: bool = False
     places: dict[str, FieldInSequence] = field(default_factory=dict)
     one_of: list[tuple[str, ...]] = field(default_factory=list)
-    sequences: dict[str, "Sequence"] = field(default_factory=dict)
+    sequences: dict[str, "MtSequence"] = field(default_factory=dict)
 
     def place(self, name: str) -> FieldInSequence | None:
         """Return the definition of the field `name` in this sequence; None if it is not allowed here."""
@@ -39,13 +39,13 @@ class Sequence:
 
 
 @cache
-def layout(message: str) -> Sequence | None:
+def load_layout(message: str) -> MtSequence | None:
     """Return the layout of a message type such as "515" as one top-level sequence; None if unknown."""
     table = MESSAGES.get(message)
-    return _sequence(Sequence(message), table) if table is not None else None
+    return _sequence(MtSequence(message), table) if table is not None else None
 
 
-def _sequence(top: Sequence, table: str) -> Sequence:
+def _sequence(top: MtSequence, table: str) -> MtSequence:
     open_sequences = [(-1, top)]
     for order, line in enumerate(filter(str.strip, table.splitlines())):
         indent, words = len(line) - len(line.lstrip()), line.split()
@@ -57,7 +57,7 @@ def _sequence(top: Sequence, table: str) -> Sequence:
         if first.isdigit():
             _add_field(holder, order, first, marks, words[1:])
         else:
-            inner = Sequence(first, order, "!" in marks, "*" in marks)
+            inner = MtSequence(first, order, "!" in marks, "*" in marks)
             holder.sequences[first] = inner
             open_sequences.append((indent, inner))
             if first in SEQUENCES:
@@ -65,7 +65,7 @@ def _sequence(top: Sequence, table: str) -> Sequence:
     return top
 
 
-def _add_field(holder: Sequence, order: int, number: str, marks: str, words: list[str]) -> None:
+def _add_field(holder: MtSequence, order: int, number: str, marks: str, words: list[str]) -> None:
     options, *qualifiers = words
     names: list[str] = []
     for each in qualifiers or [""]:
@@ -83,4 +83,4 @@ def _add_field(holder: Sequence, order: int, number: str, marks: str, words: lis
 
 
 # What is read of a message of another type: its reference, to answer it by.
-OTHER = _sequence(Sequence(""), "GENL\n    20 C SEME")
+OTHER = _sequence(MtSequence(""), "GENL\n    20 C SEME")

@@ -9,7 +9,7 @@ from typing import Any
 
 from adapters.format import Fields
 from adapters.formats.swift_mt.findings import MtFindings
-from adapters.formats.swift_mt.layout import ANY, Sequence, layout
+from adapters.formats.swift_mt.layout import ANY, MtSequence, load_layout
 from canonical.problems import Rule
 
 Entries = list[tuple[str, dict[str, Any]]]
@@ -19,15 +19,15 @@ _CHAINS = ("DEI2", "DEI1", "DECU", "SELL"), ("REI2", "REI1", "RECU", "BUYR")
 _ONE_EACH = "SETDET/SETPRTY", "SETDET/CSHPRTY", "OTHRPRTY"
 
 
-def contradictions(message: str, fields: Fields, notes: MtFindings) -> None:
+def check_contradictions(message: str, fields: Fields, notes: MtFindings) -> None:
     """Add to `notes` the network rule violations that make a message ambiguous or incomplete."""
     for rule in _CONTRADICTIONS.get(message, ()):
         rule(fields, notes)
 
 
-def shortcomings(message: str, fields: Fields, notes: MtFindings) -> None:
+def check_omissions(message: str, fields: Fields, notes: MtFindings) -> None:
     """Add objections to `notes` for missing fields and for unambiguous network rule violations."""
-    top = layout(message)
+    top = load_layout(message)
     if top is None:
         return
     _missing(fields, top, "", notes)
@@ -35,17 +35,19 @@ def shortcomings(message: str, fields: Fields, notes: MtFindings) -> None:
         rule(fields, notes)
 
 
-def _missing(fields: dict[str, Any], table: Sequence, where: str, notes: MtFindings) -> None:
+def _missing(fields: dict[str, Any], table: MtSequence, where: str, notes: MtFindings) -> None:
     for name, place in table.places.items():
         if place.is_required and name not in fields:
-            notes.object(where + name, "", Rule.REQUIRED, f"{_tag(name, place.options)} is missing: send it")
+            notes.add_objection(
+                where + name, "", Rule.REQUIRED, f"{_tag(name, place.options)} is missing: send it"
+            )
     for names in table.one_of:
         if fields.keys().isdisjoint(names) and not (ANY in names[-1] and _has_number(fields, names[-1][:2])):
             advice = f"no such field: send one, as {_tag(names[0], table.places[names[0]].options)}"
-            notes.object(where + names[0], "", Rule.REQUIRED, advice)
+            notes.add_objection(where + names[0], "", Rule.REQUIRED, advice)
     for name, inner in table.sequences.items():
         if inner.is_required and name not in fields:
-            notes.object(where + name, "", Rule.REQUIRED, f"sequence {name} is missing: send it")
+            notes.add_objection(where + name, "", Rule.REQUIRED, f"sequence {name} is missing: send it")
         for inside, entry in _entries(fields, name):
             _missing(entry, inner, f"{where}{inside}/", notes)
 
@@ -80,9 +82,11 @@ def _same_net(fields: dict[str, Any], notes: MtFindings) -> None:
         other = amount.get("19SETT")
         if other and other != net:
             advice = "E73: another settlement amount stands in CONFDET: send one of them"
-            notes.doubt(f"{place}/19SETT/amount", other.get("amount", ""), Rule.STRUCTURE, advice)
+            notes.add_doubt(f"{place}/19SETT/amount", other.get("amount", ""), Rule.STRUCTURE, advice)
         elif other:
-            notes.object(f"{place}/19SETT", "", Rule.STRUCTURE, "E73: stands in CONFDET too: send it once")
+            notes.add_objection(
+                f"{place}/19SETT", "", Rule.STRUCTURE, "E73: stands in CONFDET too: send it once"
+            )
 
 
 def _parties_once(fields: dict[str, Any], notes: MtFindings) -> None:
@@ -100,9 +104,9 @@ def _parties_once(fields: dict[str, Any], notes: MtFindings) -> None:
         for place, name, party in parties:
             if seen.setdefault(name, party) != party:
                 advice = "E84: this party stands in two entries with two names: send one of them"
-                notes.doubt(f"{place}/{name}", "", Rule.STRUCTURE, advice)
+                notes.add_doubt(f"{place}/{name}", "", Rule.STRUCTURE, advice)
             elif seen[name] is not party:
-                notes.object(f"{place}/{name}", "", Rule.STRUCTURE, "E84: stands twice: send it once")
+                notes.add_objection(f"{place}/{name}", "", Rule.STRUCTURE, "E84: stands twice: send it once")
 
 
 def _one_previous(fields: dict[str, Any], notes: MtFindings) -> None:
@@ -113,7 +117,9 @@ def _one_previous(fields: dict[str, Any], notes: MtFindings) -> None:
     for place, reference in previous[1:]:
         if reference != previous[0][1]:
             advice = "E08: a cancellation names one message as :20C::PREV: send one for each"
-            notes.doubt(f"{place}/20PREV/reference", reference.get("reference", ""), Rule.STRUCTURE, advice)
+            notes.add_doubt(
+                f"{place}/20PREV/reference", reference.get("reference", ""), Rule.STRUCTURE, advice
+            )
 
 
 def _status_and_reason(fields: dict[str, Any], notes: MtFindings) -> None:
@@ -129,17 +135,17 @@ def _status_and_reason(fields: dict[str, Any], notes: MtFindings) -> None:
                 continue
             if given in _REFUSALS and code not in _REFUSALS:
                 advice = f"E37: the reason is that of {given}: send the status that it belongs to"
-                notes.doubt(f"{place}/{name}/code", code, Rule.STRUCTURE, advice)
+                notes.add_doubt(f"{place}/{name}/code", code, Rule.STRUCTURE, advice)
                 break
             advice = f"E37: the status is {code}: send the reason as :24B::{code}"
-            notes.object(f"{place}/{below}/24{given}", "", Rule.STRUCTURE, advice)
+            notes.add_objection(f"{place}/{below}/24{given}", "", Rule.STRUCTURE, advice)
 
 
 def _names_previous(fields: dict[str, Any], notes: MtFindings) -> None:
     links = [link for _, link in _entries(fields, "GENL/LINK")]
     if _function(fields) == "CANC" and not any("20PREV" in link for link in links):
         advice = "E08: a cancellation names the message that it cancels as :20C::PREV: send it"
-        notes.object("GENL/LINK/20PREV/reference", "", Rule.REQUIRED, advice)
+        notes.add_objection("GENL/LINK/20PREV/reference", "", Rule.REQUIRED, advice)
 
 
 def _on_one_page(fields: dict[str, Any], notes: MtFindings) -> None:
@@ -149,7 +155,7 @@ def _on_one_page(fields: dict[str, Any], notes: MtFindings) -> None:
         page["code"] == "LAST" and page["number"].strip("0") == "1"
     ):
         advice = "one of several pages: send the whole confirmation in one message"
-        notes.refuse("GENL/28/code", page["code"], Rule.UNSUPPORTED, advice)
+        notes.add_problem("GENL/28/code", page["code"], Rule.UNSUPPORTED, advice)
 
 
 def _rate_and_result(fields: dict[str, Any], notes: MtFindings) -> None:
@@ -157,7 +163,7 @@ def _rate_and_result(fields: dict[str, Any], notes: MtFindings) -> None:
         if ("92EXCH" in amount) != ("19RESU" in amount):
             missing = "19RESU" if "92EXCH" in amount else "92EXCH"
             advice = "E62: an exchange rate and the resulting amount stand together: send both or none"
-            notes.object(f"{place}/{missing}", "", Rule.REQUIRED, advice)
+            notes.add_objection(f"{place}/{missing}", "", Rule.REQUIRED, advice)
 
 
 def _whole_chains(fields: dict[str, Any], notes: MtFindings) -> None:
@@ -167,21 +173,21 @@ def _whole_chains(fields: dict[str, Any], notes: MtFindings) -> None:
         for party in chain[first:]:
             if party not in named:
                 advice = f"E86: {chain[first]} is named, so {party} has to be: send it"
-                notes.object(f"SETDET/SETPRTY/95{party}", "", Rule.REQUIRED, advice)
+                notes.add_objection(f"SETDET/SETPRTY/95{party}", "", Rule.REQUIRED, advice)
 
 
 def _names_confirmation(fields: dict[str, Any], notes: MtFindings) -> None:
     linked = [link.get("13LINK", {}).get("number") for _, link in _entries(fields, "GENL/LINK")]
     if _function(fields) != "CANC" and "515" not in linked:
         advice = "E59: an affirmation names its MT515: send :13A::LINK//515"
-        notes.object("GENL/LINK/13LINK/number", "", Rule.REQUIRED, advice)
+        notes.add_objection("GENL/LINK/13LINK/number", "", Rule.REQUIRED, advice)
 
 
 def _quantity_or_amount(fields: dict[str, Any], notes: MtFindings) -> None:
     trade = fields.get("TRADE")
     if trade and any(name.startswith("36") for name in trade) == any(name.startswith("19") for name in trade):
         advice = "E58: either a quantity or an amount is given, not both: send one"
-        notes.object("TRADE/36", "", Rule.STRUCTURE, advice)
+        notes.add_objection("TRADE/36", "", Rule.STRUCTURE, advice)
 
 
 NetworkRule = Callable[[dict[str, Any], MtFindings], None]

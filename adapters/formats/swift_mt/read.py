@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from adapters.format import Fields
 from adapters.formats.swift_mt.findings import ComponentFault, MtFindings
-from adapters.formats.swift_mt.layout import Sequence
+from adapters.formats.swift_mt.layout import MtSequence
 from adapters.formats.swift_mt.read_value import read_value
 from canonical.problems import Rule
 
@@ -32,7 +32,7 @@ class _Open:
     """
 
     name: str
-    layout: Sequence | None
+    layout: MtSequence | None
     fields: Fields
     holder: "_Open | None" = None
     number: int = 0
@@ -55,7 +55,7 @@ class _Field(NamedTuple):
     findings: tuple[ComponentFault, ...]
 
 
-def read_text(text: str, top: Sequence, notes: MtFindings) -> tuple[Fields, bool]:
+def read_text(text: str, top: MtSequence, notes: MtFindings) -> tuple[Fields, bool]:
     """Parse block 4, which has LF line ends, into fields; also return whether all sequences closed."""
     tree: Fields = {}
     inner = _Open("", top, tree)
@@ -63,7 +63,7 @@ def read_text(text: str, top: Sequence, notes: MtFindings) -> tuple[Fields, bool
     text = _without_margin(f"\n{text}")
     before, *pieces = _FIELD_START.split(text) if _TEXT_LIKE_A_FIELD.search(text) else text.split("\n:")
     if before.strip():
-        notes.object(
+        notes.add_objection(
             "text", before, Rule.STRUCTURE, "no field: start each with a colon, its number and a colon"
         )
     for piece in pieces:
@@ -103,7 +103,7 @@ def _without_margin(text: str) -> str:
 
 
 @lru_cache(maxsize=8192)  # sides, dates, parties and securities come again all day
-def _read_field(layout: Sequence, piece: str) -> _Field | None:
+def _read_field(layout: MtSequence, piece: str) -> _Field | None:
     """A field, from its tag on, in one sequence; None where it does not belong there."""
     tag, name, value = _parted(piece)
     place = layout.place(name)
@@ -142,12 +142,12 @@ def _put(holder: _Open, found: _Field, notes: MtFindings) -> None:
     elif before is None and part:
         holder.fields[name] = part.copy()
     elif before == part:
-        notes.object(where, "", Rule.STRUCTURE, "stands twice, and says the same: send it once")
+        notes.add_objection(where, "", Rule.STRUCTURE, "stands twice, and says the same: send it once")
     elif name[:2] == "36" and _is_face_and_amortised(before, part):
         _put_face_amount(holder, name, part, notes)
     elif part:
         second = " ".join(str(text) for component, text in part.items() if component != "option")
-        notes.doubt(where, second, Rule.STRUCTURE, "stands twice with two values: send one of them")
+        notes.add_doubt(where, second, Rule.STRUCTURE, "stands twice with two values: send one of them")
     for finding in findings:
         notes.add(where, finding)
 
@@ -164,7 +164,7 @@ def _put_face_amount(holder: _Open, name: str, part: Fields, notes: MtFindings) 
     holder.fields[name] = face.copy()
     if amortised.get("quantity") != face.get("quantity"):
         advice = "the amortised value is not the face amount: securities with a factor are not handled"
-        notes.doubt(holder.place + name, str(amortised.get("quantity", "")), Rule.UNSUPPORTED, advice)
+        notes.add_doubt(holder.place + name, str(amortised.get("quantity", "")), Rule.UNSUPPORTED, advice)
 
 
 def _put_around(open_sequences: list[_Open], piece: str, notes: MtFindings) -> None:
@@ -174,12 +174,12 @@ def _put_around(open_sequences: list[_Open], piece: str, notes: MtFindings) -> N
         found = _read_field(holder.layout, piece) if holder.layout else None
         if found is not None:
             advice = f"stands in {inner.name}: write it outside of it"
-            notes.object(holder.place + found.name, "", Rule.STRUCTURE, advice)
+            notes.add_objection(holder.place + found.name, "", Rule.STRUCTURE, advice)
             _put(holder, found, notes)
             return
     tag, name, value = _parted(piece)
     advice = "no such field here (T13, T89): passed over unless agreed on"
-    notes.object(inner.place + name, value, Rule.UNKNOWN_FIELD, advice)
+    notes.add_objection(inner.place + name, value, Rule.UNKNOWN_FIELD, advice)
     components, findings = read_value(tag, value)
     part: Fields = {"option": tag[2:], **components} if components else {}
     _put(inner, _Field(name, part, is_repeated=False, findings=findings), notes)
@@ -198,7 +198,9 @@ def _open(open_sequences: list[_Open], name: str, notes: MtFindings) -> None:
             open_sequences.append(_entry(holder, layout, notes))
             return
     if inner.layout:
-        notes.object(f"{inner.place}{name}", "", Rule.UNKNOWN_FIELD, "no such sequence here: passed over")
+        notes.add_objection(
+            f"{inner.place}{name}", "", Rule.UNKNOWN_FIELD, "no such sequence here: passed over"
+        )
     if len(open_sequences) < DEPTH_MAX:
         open_sequences.append(_Open(name, None, {}, inner))
 
@@ -206,13 +208,13 @@ def _open(open_sequences: list[_Open], name: str, notes: MtFindings) -> None:
 def _end(open_sequences: list[_Open], depth: int, notes: MtFindings) -> None:
     """End the sequences from `depth` on, which were not closed."""
     for unclosed in open_sequences[depth:]:
-        notes.object(
+        notes.add_objection(
             unclosed.place.rstrip("/"), "", Rule.STRUCTURE, f"not closed: write :16S:{unclosed.name}"
         )
     del open_sequences[depth:]
 
 
-def _entry(holder: _Open, layout: Sequence, notes: MtFindings) -> _Open:
+def _entry(holder: _Open, layout: MtSequence, notes: MtFindings) -> _Open:
     """A new entry of a sequence in the tree."""
     name, entry = layout.name, Fields()
     before: Any = holder.fields.get(name)
@@ -224,7 +226,7 @@ def _entry(holder: _Open, layout: Sequence, notes: MtFindings) -> _Open:
     if before is None:
         holder.fields[name] = entry
     else:
-        notes.doubt(f"{holder.place}{name}", "", Rule.STRUCTURE, "stands more than once: send it once")
+        notes.add_doubt(f"{holder.place}{name}", "", Rule.STRUCTURE, "stands more than once: send it once")
     return _Open(name, layout, entry, holder)
 
 
@@ -233,7 +235,7 @@ def _close(open_sequences: list[_Open], name: str, notes: MtFindings) -> None:
     depth = next((n for n in range(len(open_sequences) - 1, 0, -1) if open_sequences[n].name == name), 0)
     if not depth:
         place = f"{open_sequences[-1].place}{name}"
-        notes.object(place, "", Rule.STRUCTURE, f"closed and not open: write :16R:{name} before it")
+        notes.add_objection(place, "", Rule.STRUCTURE, f"closed and not open: write :16R:{name} before it")
         return
     _end(open_sequences, depth + 1, notes)
     del open_sequences[depth]

@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from datetime import date
 from functools import lru_cache
 
-from adapters.formats.swift_mt.field_formats import SET_X, Component, FieldFormat, field_format
+from adapters.formats.swift_mt.field_formats import SET_X, FieldComponent, FieldFormat, field_format
 from adapters.formats.swift_mt.findings import ComponentFault
 from adapters.formats.swift_mt.numbers import read_number
 from canonical.currencies import MINOR_UNITS
@@ -81,7 +81,7 @@ def _otherwise(tag: str, form: FieldFormat, text: str) -> Value:
     return {name: text.lstrip("/")}, (ComponentFault(name, text, Rule.MALFORMED, advice, doubtful=True),)
 
 
-def _taken(part: Component, text: str, findings: list[ComponentFault], *, is_strict: bool) -> str:
+def _taken(part: FieldComponent, text: str, findings: list[ComponentFault], *, is_strict: bool) -> str:
     """One component as the tree has it."""
 
     def note(rule: Rule, advice: str, *, doubtful: bool = False) -> None:
@@ -106,7 +106,7 @@ def _taken(part: Component, text: str, findings: list[ComponentFault], *, is_str
     return value
 
 
-def _loosely(part: Component, text: str, note: Callable[..., None]) -> str:
+def _loosely(part: FieldComponent, text: str, note: Callable[..., None]) -> str:
     if part.kind == "N":
         note(Rule.MALFORMED, "a negative number has N before it, another one nothing")
         return "" if text == "+" else NEGATIVE
@@ -123,7 +123,7 @@ def _loosely(part: Component, text: str, note: Callable[..., None]) -> str:
     return plain
 
 
-def _advice(part: Component, text: str) -> str:
+def _advice(part: FieldComponent, text: str) -> str:
     foreign = _OUTSIDE_X.search(text)
     if foreign is not None:
         return f"{foreign[0]} is not in character set X: write a-z A-Z 0-9 / - ? : ( ) . , ' +"

@@ -7,7 +7,7 @@ from typing import Any, ClassVar, Literal
 from typing_extensions import override
 
 from adapters.format import Format, FormatSettings
-from adapters.formats.swift_mt.format import SwiftMt
+from adapters.formats.swift_mt.format import SwiftMtFormat
 
 
 class SwiftMtSettings(FormatSettings):
@@ -43,6 +43,6 @@ class SwiftMtSettings(FormatSettings):
 
 
 @cache
-def _codec() -> SwiftMt:
+def _codec() -> SwiftMtFormat:
     """Return the shared codec, which is stateless."""
-    return SwiftMt()
+    return SwiftMtFormat()

@@ -12,11 +12,11 @@ from typing import Any
 
 from adapters.format import Fields
 from adapters.formats.swift_mt.envelope import HEAD_OFFICE
-from adapters.formats.swift_mt.field_formats import Component, field_format
+from adapters.formats.swift_mt.field_formats import FieldComponent, field_format
 from adapters.formats.swift_mt.findings import MtFindings
-from adapters.formats.swift_mt.free_text import text_lines
-from adapters.formats.swift_mt.layout import FieldInSequence, Sequence, layout
-from adapters.formats.swift_mt.network_rules import contradictions, shortcomings
+from adapters.formats.swift_mt.free_text import wrap_text
+from adapters.formats.swift_mt.layout import FieldInSequence, MtSequence, load_layout
+from adapters.formats.swift_mt.network_rules import check_contradictions, check_omissions
 from adapters.formats.swift_mt.numbers import write_number
 from adapters.formats.swift_mt.read_value import NEGATIVE, NUMBERS, read_value
 from canonical.currencies import MINOR_UNITS
@@ -35,15 +35,15 @@ _MOMENT = re.compile(
 
 def write_message(message: str, fields: Fields) -> str:
     """Format one MT message of a type such as "515", with its blocks. Raises ValueError if invalid."""
-    top = layout(message)
+    top = load_layout(message)
     if top is None:
         raise ValueError(f"MT{message}: there is no such message")
     header: Any = fields.get("header", {})
     body = {name: value for name, value in fields.items() if name != "header"}
     lines = "\n".join(_sequence(body, top, "")).replace("\n", LINE_END)
     notes = MtFindings()
-    contradictions(message, body, notes)
-    shortcomings(message, body, notes)
+    check_contradictions(message, body, notes)
+    check_omissions(message, body, notes)
     for fault in (*notes.doubts, *notes.objections):
         raise ValueError(f"MT{message}: {fault.field}: {fault.text}")
     sender, receiver = _address(header, "sender", "A"), _address(header, "receiver", "X")
@@ -63,9 +63,9 @@ def _address(header: dict[str, Any], name: str, terminal: str) -> str:
     return f"{found[1]}{terminal}{found[2] or HEAD_OFFICE}"
 
 
-def _sequence(fields: dict[str, Any], table: Sequence, where: str) -> Iterator[str]:
+def _sequence(fields: dict[str, Any], table: MtSequence, where: str) -> Iterator[str]:
     """What stands in one sequence, in order."""
-    ranked: list[tuple[int, str, Any, Sequence | FieldInSequence]] = []
+    ranked: list[tuple[int, str, Any, MtSequence | FieldInSequence]] = []
     for name, value in fields.items():
         node = table.sequences.get(name) or table.place(name)
         if node is None:
@@ -143,14 +143,14 @@ def _value(tag: str, given: dict[str, str], where: str) -> str:
     return "".join(pieces)
 
 
-def _component(part: Component, given: dict[str, str], where: str) -> str:
+def _component(part: FieldComponent, given: dict[str, str], where: str) -> str:
     text = given.get(part.name, "")
     if not text:
         if part.is_optional:
             return ""
         raise ValueError(f"{where}/{part.name}: missing")
     if part.lines:
-        return "\n".join(text_lines(text, part.lines, is_name=part.name == "name"))
+        return "\n".join(wrap_text(text, part.lines, is_name=part.name == "name"))
     text = text.removeprefix("-") if part.kind in "dn" else text
     if part.kind == "n" and part.name == "number":
         return text.zfill(part.length if part.is_exact else 1)
@@ -183,7 +183,7 @@ def _instrument(given: dict[str, str], where: str) -> str:
     lines = [f"ISIN {isin}"] if isin else []
     local = [f"/{given['issuer']}/{given['code']}"] if "code" in given and "issuer" in given else []
     if "description" in given:
-        local += text_lines(given["description"], DESCRIPTION_LINES - len(local), starts_line=True)
+        local += wrap_text(given["description"], DESCRIPTION_LINES - len(local), starts_line=True)
     if not lines and not local:
         raise ValueError(f"{where}: an ISIN, a local code or a description is needed")
     return "\n".join(lines + local)

@@ -10,23 +10,23 @@ from itertools import islice
 
 from lxml import etree
 
-from adapters.characters import UndecodableError, text_of
+from adapters.charsets import UndecodableError, decode_text
 from adapters.document_layout import DEPTH_MAX, MESSAGES_MAX, TOO_MANY, WHOLE_FILE
-from adapters.format import Decoded
+from adapters.format import NativeMessage
 from adapters.formats.xml.layout import XmlLayout
 from adapters.formats.xml.read import TooDeepError, XmlMessage, XmlReader
-from adapters.formats.xml.write import written
-from adapters.xml_file import parsed
+from adapters.formats.xml.write import build_document
+from adapters.xml_file import parse_xml
 from canonical.problems import Problem, Rule
 
 
-class Xml:
+class XmlFormat:
     """The codec of client-defined XML documents of one layout."""
 
     def __init__(self, layout: XmlLayout) -> None:
         self._layout = layout
 
-    def decode(self, raw: bytes) -> tuple[Decoded, ...]:
+    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode a file's messages in order; an unusable file gives one message without fields."""
         root = self._parsed(raw)
         if isinstance(root, Problem):
@@ -38,11 +38,11 @@ class Xml:
             return (self._layout.refused(Rule.TOO_LARGE, text),)
         if len(found) > MESSAGES_MAX:
             return (self._layout.refused(Rule.TOO_LARGE, TOO_MANY),)
-        return found or (self._layout.nothing_found(),)
+        return found or (self._layout.reject_empty(),)
 
-    def encode(self, messages: Sequence[Decoded]) -> bytes:
+    def encode(self, messages: Sequence[NativeMessage]) -> bytes:
         """Encode messages as one XML document in the character set of the layout."""
-        root = written(messages, self._layout)
+        root = build_document(messages, self._layout)
         etree.indent(root)
         declared = {"cp932": "Shift_JIS", "euc_jp": "EUC-JP"}.get(self._layout.encoding, "UTF-8")
         text = f'<?xml version="1.0" encoding="{declared}"?>\n{etree.tostring(root, encoding="unicode")}\n'
@@ -50,18 +50,20 @@ class Xml:
 
     def _parsed(self, raw: bytes) -> etree._Element | Problem:
         """Parse a file to its root. If the declared encoding is wrong, detect it from the bytes."""
-        found = parsed(raw)
+        found = parse_xml(raw)
         if isinstance(found, Problem) and found.rule is Rule.UNDECODABLE:
             try:
-                return parsed(text_of(raw, self._layout.encoding).encode("utf-8-sig"))
+                return parse_xml(decode_text(raw, self._layout.encoding).encode("utf-8-sig"))
             except UndecodableError:
                 return found
         return found
 
 
-def _decoded(found: XmlMessage) -> Decoded:
+def _decoded(found: XmlMessage) -> NativeMessage:
     line = found.element.sourceline
     if found.fields:
-        return Decoded(found.name, found.fields, (), line, found.doubts)
+        return NativeMessage(found.name, found.fields, (), line, found.doubts)
     text = "The message is empty; give its elements."
-    return Decoded(found.name, {}, (Problem(field=WHOLE_FILE, rule=Rule.EMPTY, text=text, line=line),), line)
+    return NativeMessage(
+        found.name, {}, (Problem(field=WHOLE_FILE, rule=Rule.EMPTY, text=text, line=line),), line
+    )

@@ -28,7 +28,7 @@ class XmlLayout(DocumentLayout):
             raise ValueError('messages must name the elements from the root on, as in "Trades/Trade"')
         for place in self.places:
             for step in place:
-                self.qualified(step)
+                self.qualify(step)
         return self
 
     @cached_property
@@ -40,7 +40,7 @@ class XmlLayout(DocumentLayout):
         """Return an outgoing element's sort position by `order`; unlisted elements come last."""
         return self.order.index(name) if name in self.order else len(self.order)
 
-    def qualified(self, name: str, *, is_attribute: bool = False) -> str:
+    def qualify(self, name: str, *, is_attribute: bool = False) -> str:
         """Convert a name in a field path to Clark notation. Raises ValueError if it is invalid."""
         prefix, colon, local = name.rpartition(":")
         if colon and prefix not in self.namespaces:

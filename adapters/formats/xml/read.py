@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from lxml import etree
 
 from adapters.bounded_problem import build_problem
-from adapters.document_layout import AROUND, DEPTH_MAX, TEXT, Place, without_nothing_around
+from adapters.document_layout import DEPTH_MAX, ENCLOSING, TEXT, Place, drop_empty_parent
 from adapters.format import Fields, Value
 from adapters.formats.xml.layout import XmlLayout
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
@@ -59,10 +59,10 @@ class XmlReader:
     def _in(
         self, element: etree._Element, places: Mapping[Place, str], around: Fields | None
     ) -> Iterator[XmlMessage]:
-        outer: Fields = {} if around is None else {AROUND: around}
+        outer: Fields = {} if around is None else {ENCLOSING: around}
         if () in places:
             self._doubts = []
-            fields = without_nothing_around({**self._part(element, 0), **outer})
+            fields = drop_empty_parent({**self._part(element, 0), **outer})
             yield XmlMessage(places[()], element, fields, tuple(self._doubts[:PROBLEMS_PER_MESSAGE_MAX]))
             return
         on_the_way = {place[0] for place in places}

@@ -5,8 +5,8 @@ from collections.abc import Sequence
 
 from lxml import etree
 
-from adapters.document_layout import AROUND, TEXT
-from adapters.format import Decoded, Fields, Value
+from adapters.document_layout import ENCLOSING, TEXT
+from adapters.format import Fields, NativeMessage, Value
 from adapters.formats.xml.layout import XmlLayout
 
 _UNPRINTABLE = re.compile("[^\t\n\r -\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
@@ -14,7 +14,7 @@ SEVERAL = "Messages"
 """The root around messages that are roots themselves."""
 
 
-def written(messages: Sequence[Decoded], layout: XmlLayout) -> etree._Element:
+def build_document(messages: Sequence[NativeMessage], layout: XmlLayout) -> etree._Element:
     """Build an XML document with all the messages, and return its root element."""
     return _XmlWriter(layout).document(messages)
 
@@ -24,9 +24,9 @@ class _XmlWriter:
         self._layout = layout
         self._namespaces = {prefix or None: uri for prefix, uri in layout.namespaces.items()}
 
-    def document(self, messages: Sequence[Decoded]) -> etree._Element:
+    def document(self, messages: Sequence[NativeMessage]) -> etree._Element:
         """The root."""
-        place = self._layout.place_of(messages[0].message)
+        place = self._layout.path_for(messages[0].message)
         if len(place) == 1 and len(messages) > 1:
             place = (SEVERAL, *place)
         around, levels = _around(messages[0].fields), []
@@ -43,20 +43,20 @@ class _XmlWriter:
         return elements[0].getroottree().getroot()
 
     def _element(self, holder: etree._Element | None, name: str) -> etree._Element:
-        qualified = self._layout.qualified(name)
+        qualified = self._layout.qualify(name)
         if holder is None:
             return etree.Element(qualified, nsmap=self._namespaces)
         return etree.SubElement(holder, qualified)
 
     def _fill(self, element: etree._Element, fields: Fields) -> None:
-        names = [name for name in fields if "@" not in name and name != AROUND]
+        names = [name for name in fields if "@" not in name and name != ENCLOSING]
         for name in sorted(names, key=self._layout.rank):
             self._put(element, name, fields[name])
         for name, value in fields.items():
             holder, at, attribute = name.partition("@")
-            owner = element if holder == "." else element.find(self._layout.qualified(holder)) if at else None
+            owner = element if holder == "." else element.find(self._layout.qualify(holder)) if at else None
             if owner is not None and isinstance(value, str):
-                owner.set(self._layout.qualified(attribute, is_attribute=True), _printable(value))
+                owner.set(self._layout.qualify(attribute, is_attribute=True), _printable(value))
 
     def _put(self, element: etree._Element, name: str, value: Value) -> None:
         if name == TEXT:
@@ -71,8 +71,8 @@ class _XmlWriter:
 
 
 def _around(fields: Fields) -> Fields:
-    around = fields.get(AROUND, {})
-    assert isinstance(around, dict), f"{AROUND!r} is what stands around a message"
+    around = fields.get(ENCLOSING, {})
+    assert isinstance(around, dict), f"{ENCLOSING!r} is what stands around a message"
     return around
 
 

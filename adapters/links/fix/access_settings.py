@@ -8,11 +8,11 @@ from typing import Annotated, Self
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validator
 from typing_extensions import override
 
-from adapters.certificate_files import certificates_in, matching
+from adapters.certificate_files import is_key_pair, load_certificates
 from adapters.errors import YakujoError
 from adapters.link import LinkSettings
-from adapters.links.fix.certificates import ends_soon, key_in, last_day
-from adapters.secret_files import passphrase_in
+from adapters.links.fix.certificates import expires_soon, expiry_date, load_private_key
+from adapters.secret_files import read_secret
 
 _WIDEST = {4: 8, 6: 7}
 """The lengths of the widest private networks, 10.0.0.0/8 and fc00::/7: what is wider limits nobody."""
@@ -113,27 +113,27 @@ class FixAccessSettings(LinkSettings):
         return "; ".join(self.access_faults().values())
 
     def _network_fault(self) -> str:
-        return self.exposed
+        return self.exposure_warning
 
     def _certificate_fault(self) -> str:
         if self.tls is None:
             return ""
         try:
-            own, key = certificates_in(self.tls.certificate_file)[0], key_in(self.tls.key_file)
-            authorities = certificates_in(self.tls.authority_file) if self.tls.authority_file else ()
+            own, key = load_certificates(self.tls.certificate_file)[0], load_private_key(self.tls.key_file)
+            authorities = load_certificates(self.tls.authority_file) if self.tls.authority_file else ()
         except YakujoError as error:
             return str(error)
-        if not matching(own, key):
+        if not is_key_pair(own, key):
             return f"{self.tls.key_file} does not fit {self.tls.certificate_file}: put the right key there"
-        ending = next((each for each in (own, *authorities) if ends_soon(each)), None)
+        ending = next((each for each in (own, *authorities) if expires_soon(each)), None)
         if ending is None:
             return ""
         path = self.tls.certificate_file if ending is own else self.tls.authority_file
-        return f"the certificate in {path} is valid until {last_day(ending)}: put the next one there"
+        return f"the certificate in {path} is valid until {expiry_date(ending)}: put the next one there"
 
     def _password_fault(self) -> str:
         try:
-            passphrase_in(self.password_file)
+            read_secret(self.password_file)
         except YakujoError as error:
             return str(error)
         return ""

@@ -11,25 +11,25 @@ from pathlib import Path
 
 from cryptography.x509 import Certificate
 
-from adapters.certificate_files import certificates_in
+from adapters.certificate_files import load_certificates
 from adapters.links.fix.access_settings import FixTlsSettings
 from adapters.links.fix.certificates import (
+    expiry_date,
     fingerprint,
+    is_signed_by,
     is_valid_now,
-    key_in,
-    last_day,
-    names_in,
-    signed_by,
+    load_private_key,
+    subject_names,
 )
 from adapters.links.fix.logon import Logon
-from adapters.links.fix.refused_logons import RefusedLogonError, shown
+from adapters.links.fix.rejected_logons import LogonRejectedError, sanitize_for_log
 from adapters.links.fix.settings import FixSession
-from adapters.links.fix.streams import PlainStream, TlsError, TlsStream, tls_context
+from adapters.links.fix.streams import TcpStream, TlsError, TlsStream, build_tls_context
 from adapters.messages import CodedText
-from adapters.secret_files import passphrase_in
+from adapters.secret_files import read_secret
 
 
-def check_access(sessions: Iterable[FixSession]) -> None:
+def check_shared_ports(sessions: Iterable[FixSession]) -> None:
     """Raise ValueError if FIX sessions on the same port use different server certificates."""
     shown_at: dict[tuple[str, int], tuple[Path, Path] | None] = {}
     for session in sessions:
@@ -43,36 +43,38 @@ def check_access(sessions: Iterable[FixSession]) -> None:
                 )
 
 
-async def secured(inner: PlainStream, tls: FixTlsSettings, host: str | None = None) -> TlsStream:
+async def start_tls(inner: TcpStream, tls: FixTlsSettings, host: str | None = None) -> TlsStream:
     """Run the TLS handshake, as the client if `host` is given. The peer is not verified yet.
 
-    Raises RefusedLogonError, or YakujoError if our own certificate cannot be used.
+    Raises LogonRejectedError, or YakujoError if our own certificate cannot be used.
     """
-    context = tls_context(certificates_in(tls.certificate_file), key_in(tls.key_file), accepts=host is None)
+    context = build_tls_context(
+        load_certificates(tls.certificate_file), load_private_key(tls.key_file), accepts=host is None
+    )
     stream = TlsStream(inner, context, host)
     try:
-        await stream.shake()
+        await stream.handshake()
     except TlsError as error:
-        raise RefusedLogonError(CodedText("logon_tls_failed", reason=error)) from error
+        raise LogonRejectedError(CodedText("logon_tls_failed", reason=error)) from error
     return stream
 
 
-def credentials(session: FixSession) -> tuple[str | None, bytes | None]:
+def load_credentials(session: FixSession) -> tuple[str | None, bytes | None]:
     """Return a session's username and password (tags 553, 554), if set. Raises SecretFileError."""
-    return session.username, passphrase_in(session.password_file)
+    return session.username, read_secret(session.password_file)
 
 
 def check_address(here: Sequence[FixSession], address: str) -> None:
-    """Raise RefusedLogonError if no session on a port allows this address, before anything is read."""
+    """Raise LogonRejectedError if no session on a port allows this address, before anything is read."""
     if not any(session.allows(address) for session in here):
         client = here[0].client if len(here) == 1 else None
-        raise RefusedLogonError(CodedText("logon_address", address=address), client)
+        raise LogonRejectedError(CodedText("logon_address", address=address), client)
 
 
-def check_client(
+def authenticate_client(
     session: FixSession, logon: Logon, address: str, certificates: Sequence[Certificate]
 ) -> None:
-    """Verify a logon's address, certificate and password. Raises RefusedLogonError or YakujoError."""
+    """Verify a logon's address, certificate and password. Raises LogonRejectedError or YakujoError."""
     check_address([session], address)
     if session.tls is not None:
         check_certificate(session.tls, certificates)
@@ -80,33 +82,33 @@ def check_client(
 
 
 def check_certificate(tls: FixTlsSettings, certificates: Sequence[Certificate]) -> None:
-    """Raise RefusedLogonError unless the client's certificate, the first, is valid and trusted."""
+    """Raise LogonRejectedError unless the client's certificate, the first, is valid and trusted."""
     own = certificates[0]
     if not is_valid_now(own):
         first = own.not_valid_before_utc.date()
-        raise RefusedLogonError(CodedText("logon_certificate_dates", first=first, last=last_day(own)))
+        raise LogonRejectedError(CodedText("logon_certificate_dates", first=first, last=expiry_date(own)))
     if fingerprint(own) in tls.client_sha256:
         return
     if tls.authority_file is None or tls.client_name is None:
-        raise RefusedLogonError(CodedText("logon_certificate_unknown", digest=fingerprint(own)))
-    if not signed_by(certificates_in(tls.authority_file), certificates):
-        raise RefusedLogonError(CodedText("logon_certificate_authority", file=tls.authority_file))
-    names = names_in(own)
+        raise LogonRejectedError(CodedText("logon_certificate_unknown", digest=fingerprint(own)))
+    if not is_signed_by(load_certificates(tls.authority_file), certificates):
+        raise LogonRejectedError(CodedText("logon_certificate_authority", file=tls.authority_file))
+    names = subject_names(own)
     if tls.client_name.lower() not in [name.lower() for name in names]:
-        told = " and ".join(map(shown, names[:3])) or "nobody"
-        raise RefusedLogonError(CodedText("logon_certificate_name", found=told, expected=tls.client_name))
+        told = " and ".join(map(sanitize_for_log, names[:3])) or "nobody"
+        raise LogonRejectedError(CodedText("logon_certificate_name", found=told, expected=tls.client_name))
 
 
 def _check_password(session: FixSession, logon: Logon) -> None:
     """Compare username and password in constant time."""
-    username, password = credentials(session)
+    username, password = load_credentials(session)
     if password is None:
         return
-    right = [_same(logon.octets(554), password)]
+    right = [_same(logon.raw_value(554), password)]
     if username is not None:
-        right.append(_same(logon.octets(553), username.encode()))
+        right.append(_same(logon.raw_value(553), username.encode()))
     if not all(right):
-        raise RefusedLogonError(CodedText("logon_password"))
+        raise LogonRejectedError(CodedText("logon_password"))
 
 
 def _same(given: bytes, known: bytes) -> bool:

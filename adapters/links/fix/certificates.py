@@ -15,15 +15,15 @@ from cryptography.x509 import (
 from cryptography.x509.oid import NameOID
 from OpenSSL import crypto
 
-from adapters.certificate_files import key_of
-from adapters.secret_files import passphrase_in
+from adapters.certificate_files import parse_private_key
+from adapters.secret_files import read_secret
 
 EXPIRES_DAYS_MIN = 30
 
 
-def key_in(path: Path) -> Any:
+def load_private_key(path: Path) -> Any:
     """Load a PEM private key that only its owner can read. Raises CertificateError or SecretFileError."""
-    return key_of(path, passphrase_in(path) or b"")
+    return parse_private_key(path, read_secret(path) or b"")
 
 
 def fingerprint(certificate: Certificate) -> str:
@@ -31,12 +31,12 @@ def fingerprint(certificate: Certificate) -> str:
     return certificate.fingerprint(SHA256()).hex()
 
 
-def last_day(certificate: Certificate) -> str:
+def expiry_date(certificate: Certificate) -> str:
     """Return a certificate's expiry date in UTC, as ISO text."""
     return certificate.not_valid_after_utc.date().isoformat()
 
 
-def ends_soon(certificate: Certificate) -> bool:
+def expires_soon(certificate: Certificate) -> bool:
     """Return whether a certificate has expired or expires within 30 days."""
     return certificate.not_valid_after_utc < datetime.now(UTC) + timedelta(days=EXPIRES_DAYS_MIN)
 
@@ -46,7 +46,7 @@ def is_valid_now(certificate: Certificate) -> bool:
     return certificate.not_valid_before_utc <= datetime.now(UTC) <= certificate.not_valid_after_utc
 
 
-def names_in(certificate: Certificate) -> list[str]:
+def subject_names(certificate: Certificate) -> list[str]:
     """Return a certificate's DNS names, or its common name if it has none."""
     try:
         names = certificate.extensions.get_extension_for_class(SubjectAlternativeName).value
@@ -57,7 +57,7 @@ def names_in(certificate: Certificate) -> list[str]:
     return found or common
 
 
-def signed_by(authorities: Sequence[Certificate], shown: Sequence[Certificate]) -> bool:
+def is_signed_by(authorities: Sequence[Certificate], shown: Sequence[Certificate]) -> bool:
     """Return whether the certificate chain `shown`, leaf first, leads to one of the authorities."""
     store = crypto.X509Store()
     store.set_flags(crypto.X509StoreFlags.PARTIAL_CHAIN)

@@ -11,13 +11,13 @@ from functools import partial
 from adapters.format import Fields
 from adapters.formats.fix.dictionary import load
 from adapters.formats.fix.format import FixFormat
-from adapters.formats.fix.text import DEFAULT_CHARSET, sayable
+from adapters.formats.fix.text import DEFAULT_CHARSET, make_encodable
 from adapters.links.fix.settings import FixSession
 
 _NAMED = f"\x01347={DEFAULT_CHARSET}\x01".encode()
 
 
-def for_client(session: FixSession) -> Callable[[bytes], bytes]:
+def build_transcoder(session: FixSession) -> Callable[[bytes], bytes]:
     """Build the function that re-encodes outgoing messages in a session's character set."""
     if session.charset == DEFAULT_CHARSET:
         return bytes
@@ -39,5 +39,7 @@ def _sayable(fields: Fields, encoded: Set[str], charset: str) -> Fields:
         if isinstance(value, list):
             found[tag] = [_sayable(entry, encoded, charset) for entry in value]
         else:
-            found[tag] = sayable(value, charset) if tag in encoded and isinstance(value, str) else value
+            found[tag] = (
+                make_encodable(value, charset) if tag in encoded and isinstance(value, str) else value
+            )
     return found

@@ -14,9 +14,16 @@ from typing import Any
 
 import structlog
 
-from adapters.link import Arrival, ClientAwayError, CommandFailedError, Delivery, Receive
-from adapters.links.fix.frames import RELEASE, EngineFrame, FrameKind, TornFrameError, packed, read_frame
-from adapters.links.fix.front import FixFront
+from adapters.link import Arrival, ClientUnreachableError, Delivery, Receive, SessionCommandError
+from adapters.links.fix.frames import (
+    RELEASE,
+    CorruptFrameError,
+    EngineFrame,
+    FrameKind,
+    encode_frame,
+    read_frame,
+)
+from adapters.links.fix.proxy import FixProxy
 from adapters.links.fix.settings import FixSession
 
 RESTART_SECONDS_MAX = 10.0
@@ -27,7 +34,7 @@ log = structlog.get_logger(__name__)
 
 
 @dataclass(slots=True)
-class Counts:
+class FixSessionCounters:
     """A FIX session's logon state and message counts since the node's start, across engine restarts."""
 
     connected: bool = False
@@ -47,8 +54,8 @@ class EngineChild:
         self,
         sessions: Mapping[str, FixSession],
         state_dir: Path,
-        front: FixFront,
-        counts: Mapping[str, Counts],
+        front: FixProxy,
+        counts: Mapping[str, FixSessionCounters],
         held_off: AbstractSet[str],
         on_engine_reject: EngineReject | None,
     ) -> None:
@@ -78,16 +85,18 @@ class EngineChild:
     def sending(self, delivery: Delivery, lot: int) -> asyncio.Future[None]:
         """Pass a delivery to the engine unless pending already; the future completes when it is sent."""
         if self._writer is None or not self._counts[delivery.client].connected:
-            raise ClientAwayError(delivery.client)
+            raise ClientUnreachableError(delivery.client)
         acknowledged = self._acknowledged.get(delivery.id)
         if acknowledged is None:
             acknowledged = asyncio.get_running_loop().create_future()
             self._acknowledged[delivery.id] = acknowledged
             words = {"id": delivery.id, "client": delivery.client, "lot": lot}
-            self._writer.write(packed(FrameKind.SEND, delivery.raw, repeated=delivery.may_be_known, **words))
+            self._writer.write(
+                encode_frame(FrameKind.SEND, delivery.raw, repeated=delivery.may_be_known, **words)
+            )
         return acknowledged
 
-    async def drained(self) -> None:
+    async def drain(self) -> None:
         """Wait until the socket to the engine can take more data."""
         if self._writer is not None:
             with suppress(ConnectionError):
@@ -96,13 +105,15 @@ class EngineChild:
     async def order(self, client: str, word: str, number: int) -> str:
         """Run a session command in the engine and return its result text.
 
-        Raises CommandFailedError if the command fails or the process exits meanwhile.
+        Raises SessionCommandError if the command fails or the process exits meanwhile.
         """
         if self._writer is None or self.pid is None:
-            raise CommandFailedError("the FIX engine is being started: try again in a moment")
+            raise SessionCommandError("the FIX engine is being started: try again in a moment")
         token, done = next(self._tokens), asyncio.get_running_loop().create_future()
         self._ordered[token] = done
-        self._writer.write(packed(FrameKind.ORDER, token=token, client=client, word=word, number=number))
+        self._writer.write(
+            encode_frame(FrameKind.ORDER, token=token, client=client, word=word, number=number)
+        )
         return str(await done)
 
     async def release(self, client: str) -> None:
@@ -110,7 +121,7 @@ class EngineChild:
         del self.sessions[client]  # should the process end meanwhile, the next begins without it
         try:
             await self.order(client, RELEASE, 0)
-        except CommandFailedError:
+        except SessionCommandError:
             await self._no_process.wait()
         self._counts[client].connected = False
 
@@ -126,18 +137,18 @@ class EngineChild:
         self.pid = child.pid
         self._no_process.clear()
         try:
-            self._writer.write(packed(FrameKind.CONFIGURE, **self._configuration()))
+            self._writer.write(encode_frame(FrameKind.CONFIGURE, **self._configuration()))
             await self._listen(reader, receive)
         finally:
             self._gone()
-            await stop(child, self._writer)
+            await stop_engine(child, self._writer)
             self._writer = None
             self._no_process.set()
         log.warning("fix_engine_ended", exit_code=child.returncode)
 
     def _configuration(self) -> dict[str, Any]:
         known = [self._front.for_engine(session) for session in self.sessions.values()]
-        sessions = [session.engine_words for session in known]
+        sessions = [session.engine_config for session in known]
         held_off = sorted(self._held_off & self.sessions.keys())
         return {
             "sessions": sessions,
@@ -147,7 +158,7 @@ class EngineChild:
         }
 
     async def _listen(self, reader: asyncio.StreamReader, receive: Receive) -> None:
-        with suppress(TornFrameError):
+        with suppress(CorruptFrameError):
             async with asyncio.TaskGroup() as tasks:
                 while (frame := await read_frame(reader)) is not None:
                     if frame.kind == FrameKind.ARRIVED:
@@ -155,7 +166,7 @@ class EngineChild:
                     elif frame.kind == FrameKind.REFUSED:
                         tasks.create_task(self._refused(frame), name="fix refusal")
                     else:
-                        self._heard(frame)
+                        self._handle_frame(frame)
 
     async def _arrived(self, frame: EngineFrame, receive: Receive) -> None:
         client = str(frame.header["client"])
@@ -173,12 +184,12 @@ class EngineChild:
 
     def _stored(self, frame: EngineFrame) -> None:
         if self._writer is not None:
-            self._writer.write(packed(FrameKind.STORED, token=frame.header["token"]))
+            self._writer.write(encode_frame(FrameKind.STORED, token=frame.header["token"]))
 
-    def _heard(self, frame: EngineFrame) -> None:
+    def _handle_frame(self, frame: EngineFrame) -> None:
         words = frame.header
         if frame.kind == FrameKind.READY:
-            self._front.open_to(int(words["port"]), self.pid or 0, self.sessions.values())
+            self._front.attach_engine(int(words["port"]), self.pid or 0, self.sessions.values())
             log.info("fix_engine_ready", pid=self.pid, clients=sorted(self.sessions))
             if not words["is_ours_alone"]:
                 text = "this system lets other machines reach the FIX engine's port: block it in the firewall"
@@ -204,7 +215,7 @@ class EngineChild:
         if done.done():
             return
         if frame.header["failed"]:
-            _fail(done, CommandFailedError(frame.header["text"]))
+            _fail(done, SessionCommandError(frame.header["text"]))
         else:
             done.set_result(str(frame.header["text"]))
 
@@ -215,20 +226,20 @@ class EngineChild:
         if frame.kind == FrameKind.SENT:
             acknowledged.set_result(None)
         elif frame.kind == FrameKind.AWAY:
-            _fail(acknowledged, ClientAwayError("not logged on"))
+            _fail(acknowledged, ClientUnreachableError("not logged on"))
         else:
             _fail(acknowledged, ValueError(f"not a message that FIX can carry: {frame.header['reason']}"))
 
     def _gone(self) -> None:
         """Mark all clients as disconnected and fail pending sends, which stay in their queues."""
-        self._front.close_engine(self.sessions.values())
+        self._front.detach_engine(self.sessions.values())
         self.pid = None
         for client in self.sessions:
             self._counts[client].connected = False
         for acknowledged in self._acknowledged.values():
-            _fail(acknowledged, ClientAwayError("the FIX engine ended"))
+            _fail(acknowledged, ClientUnreachableError("the FIX engine ended"))
         for done in self._ordered.values():
-            _fail(done, CommandFailedError("the FIX engine ended: try again in a moment"))
+            _fail(done, SessionCommandError("the FIX engine ended: try again in a moment"))
         self._acknowledged.clear()
         self._ordered.clear()
 
@@ -256,11 +267,11 @@ async def _start(descriptor: int) -> asyncio.subprocess.Process:
     )
 
 
-async def stop(child: asyncio.subprocess.Process, writer: asyncio.StreamWriter) -> None:
+async def stop_engine(child: asyncio.subprocess.Process, writer: asyncio.StreamWriter) -> None:
     """Stop the engine process and wait for it, killing it if necessary, even during cancellation."""
     try:
         with suppress(ConnectionError, TimeoutError):
-            writer.write(packed(FrameKind.STOP))
+            writer.write(encode_frame(FrameKind.STOP))
             # Not wait_for: before Python 3.12 that loses a cancellation which comes as the child ends.
             async with asyncio.timeout(STOP_SECONDS_MAX):
                 await child.wait()

@@ -1,4 +1,4 @@
-"""The FIX engine: quickfix in a process of its own, started and watched by `fix_link`.
+"""The FIX engine: quickfix in a process of its own, started and watched by `build_fix_link`.
 
     python -m adapters.links.fix.engine DESCRIPTOR      (a socket to the daemon, inherited)
 
@@ -26,16 +26,22 @@ from typing import Any
 
 import quickfix as fix  # type: ignore[import-untyped]  # made by SWIG, without types
 
-from adapters.crash_report import tell_uncaught, trace_of
-from adapters.links.fix.callbacks import Bridge, NextNumbers, SessionBook, octets, sendable
-from adapters.links.fix.crash_exit import EXIT_CANNOT_START, guarded
-from adapters.links.fix.engine_port import free_port, is_from_front, keep_to_this_host
-from adapters.links.fix.engine_session import session_of
-from adapters.links.fix.frames import RELEASE, BlockingWire, EngineFrame, FrameKind
-from adapters.links.fix.incoming import framing_fault
-from adapters.links.fix.reading import message_type, sequence_number
-from adapters.links.fix.session_commands import CommandRefusedError, SessionCommands
-from adapters.links.fix.sessions import engine_settings, write_relaxed
+from adapters.crash_report import format_traceback, install_exception_hooks
+from adapters.links.fix.callbacks import (
+    DaemonBridge,
+    FixSessionState,
+    NextSequenceNumbers,
+    to_quickfix_text,
+    to_raw_bytes,
+)
+from adapters.links.fix.crash_exit import EXIT_CANNOT_START, exit_on_error
+from adapters.links.fix.engine_port import find_free_port, is_from_proxy, restrict_to_loopback
+from adapters.links.fix.engine_session import parse_engine_session
+from adapters.links.fix.field_scanner import message_type, sequence_number
+from adapters.links.fix.frames import RELEASE, DaemonChannel, EngineFrame, FrameKind
+from adapters.links.fix.incoming_buffer import describe_framing_error
+from adapters.links.fix.quickfix_config import render_engine_settings, write_relaxed
+from adapters.links.fix.session_commands import CommandRejectedError, SessionCommands
 from adapters.links.fix.store import sync_store
 
 SENDS_PER_SYNC_MAX = 256
@@ -43,40 +49,42 @@ ADDRESS_SPACE_BYTES_MAX = (
     4 * 1024**3
 )  # quickfix buffers what a peer announces: rather lose the child than the host
 _UNREADABLE = "a field has no tag, no '=' or no end, or a data field holds a field separator"
-Unreadable = Callable[[SessionBook], None]
-LogsOn = Callable[[SessionBook, bytes], None]
+Unreadable = Callable[[FixSessionState], None]
+LogsOn = Callable[[FixSessionState, bytes], None]
 
 
 def main() -> None:
     """Run the FIX engine process until the daemon stops it or disappears."""
-    wire = BlockingWire(socket.socket(fileno=int(sys.argv[1])))
+    wire = DaemonChannel(socket.socket(fileno=int(sys.argv[1])))
     first = wire.read()
     if first is None:
         return
-    engine = guarded(EngineProcess, EXIT_CANNOT_START)(wire, first.header)
-    guarded(engine.start, EXIT_CANNOT_START)()
-    guarded(engine.serve)()
+    engine = exit_on_error(EngineProcess, EXIT_CANNOT_START)(wire, first.header)
+    exit_on_error(engine.start, EXIT_CANNOT_START)()
+    exit_on_error(engine.serve)()
     os._exit(0)  # quickfix's threads are not waited for: its store is written after each message
 
 
 class EngineProcess:
     """The FIX engine process: quickfix's acceptor and initiator, a sender thread and a frame loop."""
 
-    def __init__(self, wire: BlockingWire, configuration: dict[str, Any]) -> None:
+    def __init__(self, wire: DaemonChannel, configuration: dict[str, Any]) -> None:
         self._wire = wire
         self._state_dir = Path(configuration["state_dir"])
-        settings = [session_of(words) for words in configuration["sessions"]]
+        settings = [parse_engine_session(words) for words in configuration["sessions"]]
         needed = {path for each in settings for path in each.dictionaries}
         known = {path: fix.DataDictionary(str(write_relaxed(path, self._state_dir))) for path in needed}
         self._sessions = [
-            QuickfixSession(SessionBook(each, self._state_dir), [known[path] for path in each.dictionaries])
+            QuickfixSession(
+                FixSessionState(each, self._state_dir), [known[path] for path in each.dictionaries]
+            )
             for each in settings
         ]
         self._by_client = {session.book.client: session for session in self._sessions}
         books = {session.id.toString(): session.book for session in self._sessions}
-        self._bridge = Bridge(wire)
+        self._bridge = DaemonBridge(wire)
         self._application = QuickfixCallbacks(books, self._bridge, self._repeat)
-        self._logs = EngineLogs(books, self._bridge, self._unreadable, self._logs_on)
+        self._logs = EngineLogFactory(books, self._bridge, self._unreadable, self._logs_on)
         self._to_send: queue.SimpleQueue[EngineFrame | Callable[[], None]] = queue.SimpleQueue()
         self._orders = {
             client: SessionCommands(session, self._bridge.handover, partial(self._repeat, session.book))
@@ -90,65 +98,65 @@ class EngineProcess:
         """Start the acceptor, initiator and sender thread, and report readiness to the daemon."""
         with suppress(ValueError, OSError):  # macOS knows no such limit
             resource.setrlimit(resource.RLIMIT_AS, (ADDRESS_SPACE_BYTES_MAX, ADDRESS_SPACE_BYTES_MAX))
-        port = free_port()
+        port = find_free_port()
         self._start("acceptor", fix.SocketAcceptor, port)
-        is_ours_alone = keep_to_this_host(port)
+        is_ours_alone = restrict_to_loopback(port)
         self._start("initiator", fix.SocketInitiator, port)
-        threading.Thread(target=guarded(self._send_forever), name="sender", daemon=True).start()
+        threading.Thread(target=exit_on_error(self._send_forever), name="sender", daemon=True).start()
         self._wire.write(FrameKind.READY, port=port, is_ours_alone=is_ours_alone)
 
     def serve(self) -> None:
         """Dispatch the daemon's frames until it sends STOP or disappears."""
         while (frame := self._wire.read()) is not None and frame.kind != FrameKind.STOP:
             if frame.kind == FrameKind.STORED:
-                self._bridge.handover.stored(int(frame.header["token"]))
+                self._bridge.handover.acknowledge(int(frame.header["token"]))
             elif frame.kind == FrameKind.ORDER:  # its turn comes when all is sent that was to be sent before
                 self._to_send.put(partial(_in_thread, self._obey, frame.header))
             else:
                 self._to_send.put(frame)
         for session in list(self._by_client.values()):
-            session.book.ended()
+            session.book.on_shutdown()
 
     def _start(self, role: str, maker: Any, port: int) -> None:
         chosen = [each.book.settings for each in self._sessions if each.book.settings.role == role]
         if not chosen:
             return
         path = self._state_dir / f"{role}.cfg"
-        path.write_text(engine_settings(chosen, self._state_dir, port), "utf-8")
+        path.write_text(render_engine_settings(chosen, self._state_dir, port), "utf-8")
         settings, stores = fix.SessionSettings(str(path)), fix.FileStoreFactory(str(self._state_dir))
         started = maker(self._application, stores, settings, self._logs)
         self._running += [settings, stores, started]
         for each in chosen:
-            self._orders[each.client].begin(held_off=each.client in self._held_off)
+            self._orders[each.client].start(held_off=each.client in self._held_off)
         started.start()
 
     def _obey(self, order: dict[str, Any]) -> None:
         client, word = str(order["client"]), str(order["word"])
         try:
-            text, failed = self._orders[client].carry_out(word, int(order["number"])), False
-        except CommandRefusedError as error:
+            text, failed = self._orders[client].execute(word, int(order["number"])), False
+        except CommandRejectedError as error:
             text, failed = str(error), True
         if word == RELEASE:
             del self._by_client[client]
         self._wire.write(FrameKind.DONE, token=order["token"], text=text, failed=failed)
 
-    def _unreadable(self, book: SessionBook) -> None:
+    def _unreadable(self, book: FixSessionState) -> None:
         """The engine could not read what came last. Whole but unreadable bytes are rejected, not ignored."""
-        if raw := book.incoming.whole_but_unreadable():
+        if raw := book.incoming.last_if_intact():
             self._to_send.put(lambda: self._by_client[book.client].reject(raw))
 
-    def _logs_on(self, book: SessionBook, raw: bytes) -> None:
+    def _logs_on(self, book: FixSessionState, raw: bytes) -> None:
         """Before the engine judges a client's logon: who brings it, and whether our numbers restart."""
         session = self._by_client.get(book.client)
         if session is None or book.settings.role != "acceptor":
             return
-        live = session.live()
+        live = session.lookup()
         if not live.isLoggedOn():
-            self._orders[book.client].meet(is_stranger=not is_from_front(raw, self._password))
+            self._orders[book.client].screen_peer(is_stranger=not is_from_proxy(raw, self._password))
         if message_type(raw) != b"A":
             return
-        now = NextNumbers(int(live.getExpectedSenderNum()), int(live.getExpectedTargetNum()))
-        numbers = book.counting.logs_on(raw, now)
+        now = NextSequenceNumbers(int(live.getExpectedSenderNum()), int(live.getExpectedTargetNum()))
+        numbers = book.counting.on_logon(raw, now)
         live.setResetOnLogon(book.counting.restarts)
         if numbers is not None:
             live.setNextSenderMsgSeqNum(numbers.sending)
@@ -178,16 +186,16 @@ class EngineProcess:
 
     def _sent_in_turn(self, frame: EngineFrame) -> tuple[FrameKind, str]:
         book = self._by_client[frame.header["client"]].book
-        return book.in_turn(int(frame.header["lot"]), lambda: self._sent(frame))
+        return book.send_in_order(int(frame.header["lot"]), lambda: self._sent(frame))
 
     def _sent(self, frame: EngineFrame) -> tuple[FrameKind, str]:
         session, delivery = self._by_client[frame.header["client"]], str(frame.header["id"])
         if delivery in session.book.sent:
             return FrameKind.SENT, ""
-        if not session.live().isLoggedOn():
+        if not session.lookup().isLoggedOn():
             return FrameKind.AWAY, ""
         try:
-            message = session.parsed(frame.body, repeated=bool(frame.header["repeated"]))
+            message = session.build_message(frame.body, repeated=bool(frame.header["repeated"]))
         except (ValueError, fix.InvalidMessage) as error:
             return FrameKind.UNSENDABLE, str(error) if type(error) is ValueError else type(error).__name__
         return (FrameKind.SENT if self._entered(session, delivery, message) else FrameKind.AWAY), ""
@@ -201,7 +209,7 @@ class EngineProcess:
             session.book.sent.forget(name)
         return entered
 
-    def _repeat(self, book: SessionBook) -> None:
+    def _repeat(self, book: FixSessionState) -> None:
         """Queue the session's pending resends ahead of any later delivery."""
         if (session := self._by_client.get(book.client)) is not None:
             self._to_send.put(partial(self._send_again, session))
@@ -213,8 +221,8 @@ class EngineProcess:
         for name, raw in waiting:
             if name in book.sent:
                 continue
-            message = session.parsed(raw, repeated=True)
-            if not session.live().isLoggedOn() or not self._entered(session, name, message):
+            message = session.build_message(raw, repeated=True)
+            if not session.lookup().isLoggedOn() or not self._entered(session, name, message):
                 return
         book.sent.sync()
         sync_store(self._state_dir, book.settings.name)
@@ -224,13 +232,13 @@ class EngineProcess:
 class QuickfixSession:
     """Wrapper of one quickfix session. dictionaries: for its admin and business messages."""
 
-    def __init__(self, book: SessionBook, dictionaries: list[Any]) -> None:
+    def __init__(self, book: FixSessionState, dictionaries: list[Any]) -> None:
         words = book.settings
         self.book = book
         self.id = fix.SessionID(words.begin_string, words.sender_comp_id, words.target_comp_id)
         self._dictionaries = dictionaries
 
-    def live(self) -> Any:
+    def lookup(self) -> Any:
         """Return quickfix's own session object, which must not be kept."""
         return fix.Session.lookupSession(self.id)
 
@@ -238,15 +246,15 @@ class QuickfixSession:
         """Return whether quickfix still holds a connection for the session, logged on or not."""
         return bool(fix.Session.isSessionRegistered(self.id))
 
-    def parsed(self, raw: bytes, *, repeated: bool) -> Any:
+    def build_message(self, raw: bytes, *, repeated: bool) -> Any:
         """Parse a business message into a quickfix object. repeated: set PossResend (97=Y)."""
         unchecked = False  # length and checksum are the engine's to write
-        message = fix.Message(sendable(raw), *self._dictionaries, unchecked)
+        message = fix.Message(to_quickfix_text(raw), *self._dictionaries, unchecked)
         if repeated:
             message.getHeader().setField(97, "Y")
         return message
 
-    def test(self, name: str) -> None:
+    def send_test_request(self, name: str) -> None:
         """Send a TestRequest with this TestReqID."""
         request = fix.Message()
         request.getHeader().setField(35, "1")
@@ -255,7 +263,7 @@ class QuickfixSession:
 
     def reject(self, raw: bytes) -> None:
         """Reject an unparsable message and skip its number: quickfix would request it for ever."""
-        number, live = sequence_number(raw), self.live()
+        number, live = sequence_number(raw), self.lookup()
         if number is None or live.getExpectedTargetNum() != number or not live.isLoggedOn():
             return
         reject = fix.Message()
@@ -263,7 +271,7 @@ class QuickfixSession:
         reject.setField(45, str(number))
         if self.book.settings.begin_string >= "FIX.4.4":
             reject.setField(373, "99")
-        reject.setField(58, framing_fault(raw) or _UNREADABLE)
+        reject.setField(58, describe_framing_error(raw) or _UNREADABLE)
         fix.Session.sendToTarget(reject, self.id)
         live.setNextTargetMsgSeqNum(number + 1)
 
@@ -272,7 +280,10 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
     """quickfix's callbacks, on quickfix's threads; `toApp` also on the sender's."""
 
     def __init__(
-        self, books: dict[str, SessionBook], bridge: Bridge, repeat: Callable[[SessionBook], None]
+        self,
+        books: dict[str, FixSessionState],
+        bridge: DaemonBridge,
+        repeat: Callable[[FixSessionState], None],
     ) -> None:
         super().__init__()
         self._books = books
@@ -280,25 +291,25 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
         self._repeat = repeat
         self.sending = threading.local()
 
-    @guarded
+    @exit_on_error
     def onCreate(self, arg0: Any) -> None:
         """Do nothing: the session is known already."""
 
-    @guarded
+    @exit_on_error
     def onLogon(self, arg0: Any) -> None:
         """Schedule pending resends and report the client's logon to the daemon."""
         book = self._books[arg0.toString()]
         fix.Session.lookupSession(arg0).setResetOnLogon(book.counting.restarts)
-        book.came_back()
+        book.on_reconnect()
         self._repeat(book)
-        self._bridge.logged_on(book)
+        self._bridge.on_logon(book)
 
-    @guarded
+    @exit_on_error
     def onLogout(self, arg0: Any) -> None:
         """Report the client's logout or disconnection to the daemon."""
-        self._bridge.logged_out(self._books[arg0.toString()])
+        self._bridge.on_logout(self._books[arg0.toString()])
 
-    @guarded
+    @exit_on_error
     def fromAdmin(self, arg0: Any, arg1: Any) -> None:
         """Handle an incoming admin message; a Heartbeat or Logout may confirm sent messages."""
         book, live = self._books[arg1.toString()], fix.Session.lookupSession(arg1)
@@ -306,23 +317,27 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
         if kind == "0" and arg0.isSetField(112):
             book.answered(arg0.getField(112))
         elif kind == "5":
-            book.counting.logs_off(arg0.getField(58) if arg0.isSetField(58) else "")
+            book.counting.on_logout(arg0.getField(58) if arg0.isSetField(58) else "")
             if (
                 book.counting.expected is None
             ):  # it has read up to our own logout, or reads on until that comes
                 book.taken.set(int(live.getExpectedSenderNum()) - 1)
-        self._bridge.administered(book, int(arg0.getHeader().getField(34)), int(live.getExpectedTargetNum()))
+        self._bridge.on_admin_message(
+            book, int(arg0.getHeader().getField(34)), int(live.getExpectedTargetNum())
+        )
 
-    @guarded
+    @exit_on_error
     def toAdmin(self, arg0: Any, arg1: Any) -> None:
         """Record an outgoing Reject (35=3) or TestRequest (35=1)."""
         kind = arg0.getHeader().getField(35)
         if kind == "3":
             self._rejects(arg0, arg1)
         elif kind == "1":
-            self._books[arg1.toString()].tested(arg0.getField(112), int(arg0.getHeader().getField(34)))
+            self._books[arg1.toString()].on_test_request(
+                arg0.getField(112), int(arg0.getHeader().getField(34))
+            )
 
-    @guarded
+    @exit_on_error
     def toApp(self, arg0: Any, arg1: Any) -> None:
         """Record an outgoing delivery or engine reject (35=j); ignore retransmissions (tag 43)."""
         header, delivery = arg0.getHeader(), getattr(self.sending, "id", None)
@@ -331,17 +346,17 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
         if delivery is None:
             self._rejects(arg0, arg1)
         else:
-            self._books[arg1.toString()].note_sent(int(header.getField(34)), delivery)
+            self._books[arg1.toString()].record_sent(int(header.getField(34)), delivery)
 
-    @guarded
+    @exit_on_error
     def fromApp(self, arg0: Any, arg1: Any) -> None:
         """Pass an accepted business message to the daemon."""
         book, number = self._books[arg1.toString()], int(arg0.getHeader().getField(34))
-        self._bridge.accepted(book, number, arg0.toString)
+        self._bridge.on_business_message(book, number, arg0.toString)
 
     def _rejects(self, reject: Any, session_id: Any) -> None:
         number = int(reject.getField(45)) if reject.isSetField(45) else None
-        self._bridge.rejects(self._books[session_id.toString()], number, reject.toString())
+        self._bridge.on_reject(self._books[session_id.toString()], number, reject.toString())
 
 
 class EngineLog(fix.Log):  # type: ignore[misc]  # the base is untyped
@@ -351,7 +366,7 @@ class EngineLog(fix.Log):  # type: ignore[misc]  # the base is untyped
     """
 
     def __init__(
-        self, book: SessionBook | None, bridge: Bridge, unreadable: Unreadable, logs_on: LogsOn
+        self, book: FixSessionState | None, bridge: DaemonBridge, unreadable: Unreadable, logs_on: LogsOn
     ) -> None:
         super().__init__()
         self._book = book
@@ -359,40 +374,40 @@ class EngineLog(fix.Log):  # type: ignore[misc]  # the base is untyped
         self._unreadable = unreadable
         self._logs_on = logs_on
 
-    @guarded
+    @exit_on_error
     def clear(self) -> None:
         """Do nothing: this log stores nothing."""
 
-    @guarded
+    @exit_on_error
     def backup(self) -> None:
         """Do nothing: this log has no file to back up."""
 
-    @guarded
+    @exit_on_error
     def onIncoming(self, arg0: str) -> None:
         """Capture an incoming message's raw bytes, and run the checks that precede a logon."""
         if self._book is not None:
-            self._bridge.came(self._book, octets(arg0))
-            self._logs_on(self._book, octets(arg0))
+            self._bridge.on_incoming(self._book, to_raw_bytes(arg0))
+            self._logs_on(self._book, to_raw_bytes(arg0))
 
-    @guarded
+    @exit_on_error
     def onOutgoing(self, arg0: str) -> None:
         """Do nothing: the daemon already has the outgoing messages."""
 
-    @guarded
+    @exit_on_error
     def onEvent(self, arg0: str) -> None:
         """Forward a quickfix event to the daemon, and handle messages that it could not parse."""
         if self._book is None:
             return
         if arg0.startswith("Invalid message"):
             self._unreadable(self._book)
-        self._bridge.noticed(self._book, arg0)
+        self._bridge.on_event(self._book, arg0)
 
 
-class EngineLogs(fix.LogFactory):  # type: ignore[misc]  # the base is untyped
+class EngineLogFactory(fix.LogFactory):  # type: ignore[misc]  # the base is untyped
     """The factory of quickfix logs. It disowns them: quickfix crashes on a log that Python owns."""
 
     def __init__(
-        self, books: dict[str, SessionBook], bridge: Bridge, unreadable: Unreadable, logs_on: LogsOn
+        self, books: dict[str, FixSessionState], bridge: DaemonBridge, unreadable: Unreadable, logs_on: LogsOn
     ) -> None:
         super().__init__()
         self._books = books
@@ -400,7 +415,7 @@ class EngineLogs(fix.LogFactory):  # type: ignore[misc]  # the base is untyped
         self._unreadable = unreadable
         self._logs_on = logs_on
 
-    @guarded
+    @exit_on_error
     def create(self, *args: Any) -> EngineLog:
         """Create the log of one session, or the global log if no session is given."""
         book = self._books[args[0].toString()] if args else None
@@ -408,15 +423,15 @@ class EngineLogs(fix.LogFactory):  # type: ignore[misc]  # the base is untyped
         log.__disown__()
         return log
 
-    @guarded
+    @exit_on_error
     def destroy(self, arg0: Any) -> None:
         """Do nothing: the process exits before quickfix destroys a log."""
 
 
 def _in_thread(work: Callable[..., None], *arguments: Any) -> None:
-    threading.Thread(target=guarded(work), args=arguments, name="order", daemon=True).start()
+    threading.Thread(target=exit_on_error(work), args=arguments, name="order", daemon=True).start()
 
 
 if __name__ == "__main__":
-    tell_uncaught(lambda error: print(f"fix engine: {trace_of(error)}", file=sys.stderr))
+    install_exception_hooks(lambda error: print(f"fix engine: {format_traceback(error)}", file=sys.stderr))
     main()

@@ -10,13 +10,13 @@ import socket
 from contextlib import suppress
 from pathlib import Path
 
-from adapters.links.fix.reading import value_in
+from adapters.links.fix.field_scanner import tag_value
 
 PASSWORD_TAG = 99998
 _OPEN_FILES = Path("/dev/fd")
 
 
-def free_port() -> int:
+def find_free_port() -> int:
     """Find a free TCP port for the engine, since quickfix cannot report one chosen by the system.
 
     If another process takes the port first, the engine exits and is restarted.
@@ -26,12 +26,12 @@ def free_port() -> int:
         return int(probe.getsockname()[1])
 
 
-def is_from_front(message: bytes, password: str) -> bool:
+def is_from_proxy(message: bytes, password: str) -> bool:
     """Return whether a message has the secret that the daemon's proxy adds to each logon."""
-    return hmac.compare_digest(value_in(message, PASSWORD_TAG).encode(), password.encode())
+    return hmac.compare_digest(tag_value(message, PASSWORD_TAG).encode(), password.encode())
 
 
-def keep_to_this_host(port: int) -> bool:
+def restrict_to_loopback(port: int) -> bool:
     """Bind this process's listening socket on `port` to loopback; return False if unsupported.
 
     Linux supports this for every user from 5.7 on, and before that for root.

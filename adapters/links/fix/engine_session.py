@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from adapters.links.fix.hours import Hours
+from adapters.links.fix.schedule import FixSchedule
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,10 +32,10 @@ class EngineSession:
     end_time: str | None
     reset_on: tuple[str, ...]
     dictionaries: tuple[Path, ...]
-    hours: Hours | None
+    hours: FixSchedule | None
 
 
-def session_of(words: Mapping[str, Any]) -> EngineSession:
+def parse_engine_session(words: Mapping[str, Any]) -> EngineSession:
     """Build a session's settings from the JSON object that the daemon sends to the engine."""
     hours = words["hours"]
     return EngineSession(
@@ -48,8 +48,8 @@ def session_of(words: Mapping[str, Any]) -> EngineSession:
     )
 
 
-def _hours_of(words: Mapping[str, Any]) -> Hours:
-    return Hours(
+def _hours_of(words: Mapping[str, Any]) -> FixSchedule:
+    return FixSchedule(
         start=time.fromisoformat(words["start"]),
         end=time.fromisoformat(words["end"]),
         zone=ZoneInfo(words["zone"]),

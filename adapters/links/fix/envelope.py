@@ -13,11 +13,11 @@ Administrative messages stay as they are, and so does what is not whole: the eng
 import re
 
 from adapters.fix_checksum import checksum
-from adapters.links.fix.reading import (
+from adapters.links.fix.field_scanner import (
     ADMINISTRATIVE,
-    OF_SESSIONS,
+    SESSION_DATA_FIELDS,
     DataFields,
-    checksum_holds,
+    has_valid_checksum,
     message_type,
     session_fields,
 )
@@ -26,7 +26,7 @@ _HEAD = re.compile(rb"8=[^\x01]+\x019=0*(\d{1,12})\x0135=([^\x01]+)\x01")
 _HELD = b"\x0199999="
 
 
-def enclosed(message: bytes, data: DataFields = OF_SESSIONS) -> bytes:
+def wrap_message(message: bytes, data: DataFields = SESSION_DATA_FIELDS) -> bytes:
     """Wrap a client's business message in an envelope for the engine. data: its data field tags.
 
     Admin messages and garbled messages are not wrapped: only the engine reads them.
@@ -45,7 +45,7 @@ def enclosed(message: bytes, data: DataFields = OF_SESSIONS) -> bytes:
     return whole + b"10=%03d\x01" % checksum(whole)
 
 
-def opened(raw: bytes) -> bytes:
+def unwrap_message(raw: bytes) -> bytes:
     """Return the original FIX message from an envelope, byte for byte; other input is unchanged."""
     _, held, rest = raw.partition(_HELD)
     if not held or message_type(raw) in ADMINISTRATIVE:
@@ -53,7 +53,7 @@ def opened(raw: bytes) -> bytes:
     return _read(rest.partition(b"\x01")[0])
 
 
-def is_whole(message: bytes) -> bool:
+def is_well_framed(message: bytes) -> bool:
     """Return whether a FIX message's BodyLength and CheckSum are correct."""
     head = _HEAD.match(message)
     return head is not None and _is_whole(message, head)
@@ -61,7 +61,7 @@ def is_whole(message: bytes) -> bool:
 
 def _is_whole(message: bytes, head: re.Match[bytes]) -> bool:
     trailer = head.end(1) + 1 + int(head[1])
-    return message.rfind(b"\x0110=") + 1 == trailer and checksum_holds(message)
+    return message.rfind(b"\x0110=") + 1 == trailer and has_valid_checksum(message)
 
 
 def _written(message: bytes) -> bytes:

@@ -57,11 +57,11 @@ class EngineFrame:
         return str(self.header["kind"])
 
 
-class TornFrameError(Exception):
+class CorruptFrameError(Exception):
     """A frame between daemon and engine has impossible lengths; the connection is unusable."""
 
 
-def packed(kind: FrameKind, body: bytes = b"", **words: Any) -> bytes:
+def encode_frame(kind: FrameKind, body: bytes = b"", **words: Any) -> bytes:
     """Encode a frame for the socket between daemon and engine. words: the header's fields."""
     header = json.dumps({"kind": kind, **words}, separators=(",", ":")).encode()
     return _PREFIX.pack(_LENGTH_BYTES + len(header) + len(body), len(header)) + header + body
@@ -77,7 +77,7 @@ async def read_frame(reader: asyncio.StreamReader) -> EngineFrame | None:
     return _frame(payload, header_length)
 
 
-class BlockingWire:
+class DaemonChannel:
     """The engine process's blocking socket to the daemon: any thread writes, one thread reads."""
 
     def __init__(self, connection: socket.socket) -> None:
@@ -87,7 +87,7 @@ class BlockingWire:
 
     def write(self, kind: FrameKind, body: bytes = b"", **words: Any) -> None:
         """Write one frame; raises OSError where the daemon is gone."""
-        frame = packed(kind, body, **words)
+        frame = encode_frame(kind, body, **words)
         with self._writing:
             self._connection.sendall(frame)
 
@@ -104,7 +104,7 @@ class BlockingWire:
 def _lengths(prefix: bytes) -> tuple[int, int]:
     rest, header_length = _PREFIX.unpack(prefix)
     if not _LENGTH_BYTES <= rest <= FRAME_BYTES_MAX or header_length > rest - _LENGTH_BYTES:
-        raise TornFrameError(f"frame of {rest} bytes with a header of {header_length}")
+        raise CorruptFrameError(f"frame of {rest} bytes with a header of {header_length}")
     return rest, header_length
 
 

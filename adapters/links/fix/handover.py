@@ -8,7 +8,7 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from adapters.links.fix.crash_exit import EXIT_NOT_STORED, end
+from adapters.links.fix.crash_exit import EXIT_NOT_STORED, abort_engine
 from adapters.links.fix.frames import FrameKind
 
 STORED_SECONDS_MAX = 30.0
@@ -16,7 +16,7 @@ UNDER_WAY_MAX = 256
 BYTES_UNDER_WAY_MAX = 8 * 1024 * 1024
 
 
-class Received:
+class ReceiveProgress:
     """Tracks a session's pending sequence numbers, and the mark up to which all are stored."""
 
     def __init__(self, set_mark: Callable[[int], None]) -> None:
@@ -24,17 +24,17 @@ class Received:
         self._last = 0
         self._under_way: dict[int, None] = {}
 
-    def began(self, number: int) -> None:
+    def mark_pending(self, number: int) -> None:
         """Record that the message with this sequence number is waiting to be stored."""
         self._last = number
         self._under_way[number] = None
 
-    def stored(self, number: int) -> None:
+    def mark_stored(self, number: int) -> None:
         """Record that the message with this sequence number is stored, and advance the mark."""
         del self._under_way[number]
         self._set_mark(next(iter(self._under_way), self._last + 1) - 1)
 
-    def done_up_to(self, number: int) -> None:
+    def advance_to(self, number: int) -> None:
         """Record that the engine has handled all sequence numbers up to this one, except pending ones."""
         self._last = number
         if not self._under_way:
@@ -47,15 +47,15 @@ class Handover:
     def __init__(self, write: Callable[..., None]) -> None:
         self._write = write
         self._changed = threading.Condition()
-        self._under_way: dict[int, tuple[int, Received | None, int]] = {}
+        self._under_way: dict[int, tuple[int, ReceiveProgress | None, int]] = {}
         self._bytes = 0
         self._tokens = 0
 
-    def send(self, received: Received, number: int, body: bytes, **words: Any) -> None:
+    def send(self, received: ReceiveProgress, number: int, body: bytes, **words: Any) -> None:
         """Pass a message to the daemon without waiting for storage; block while the window is full."""
         with self._changed:
             self._wait(lambda: len(self._under_way) < UNDER_WAY_MAX and self._bytes < BYTES_UNDER_WAY_MAX)
-            received.began(number)
+            received.mark_pending(number)
             token = self._begun(body, received, number)
         self._write(FrameKind.ARRIVED, body, token=token, **words)
 
@@ -67,13 +67,13 @@ class Handover:
         with self._changed:
             self._wait(lambda: token not in self._under_way)
 
-    def stored(self, token: int) -> None:
+    def acknowledge(self, token: int) -> None:
         """Record that the daemon has stored the message sent under `token`."""
         with self._changed:
             size, received, number = self._under_way.pop(token)
             self._bytes -= size
             if received is not None:
-                received.stored(number)
+                received.mark_stored(number)
             self._changed.notify_all()
 
     def drain(self) -> None:
@@ -81,17 +81,17 @@ class Handover:
         with self._changed:
             self._wait(lambda: not self._under_way)
 
-    def drain_of(self, received: Received) -> None:
+    def drain_session(self, received: ReceiveProgress) -> None:
         """Block until the daemon has stored all pending messages of one session."""
         with self._changed:
             self._wait(lambda: all(each is not received for _, each, _ in self._under_way.values()))
 
-    def done_up_to(self, received: Received, number: int) -> None:
+    def advance_to(self, received: ReceiveProgress, number: int) -> None:
         """Record that the engine has handled a session's sequence numbers up to this one."""
         with self._changed:
-            received.done_up_to(number)
+            received.advance_to(number)
 
-    def _begun(self, body: bytes, received: Received | None, number: int) -> int:
+    def _begun(self, body: bytes, received: ReceiveProgress | None, number: int) -> int:
         self._tokens += 1
         self._bytes += len(body)
         self._under_way[self._tokens] = (len(body), received, number)
@@ -101,4 +101,4 @@ class Handover:
         """A daemon that is only slow may take its time: all sessions end with us."""
         while not condition():
             if not self._changed.wait(STORED_SECONDS_MAX) and not condition():
-                end("nothing of what arrived has been stored for too long", EXIT_NOT_STORED)
+                abort_engine("nothing of what arrived has been stored for too long", EXIT_NOT_STORED)

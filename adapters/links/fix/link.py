@@ -23,19 +23,19 @@ import structlog
 
 from adapters.errors import YakujoError
 from adapters.link import (
-    ClientAwayError,
-    CommandFailedError,
+    ClientUnreachableError,
     Delivery,
     Receive,
-    Refusals,
     RefusedLogon,
+    RejectionHandler,
+    SessionCommandError,
     SessionStatus,
 )
-from adapters.links.fix.child import Counts, EngineChild, EngineReject
+from adapters.links.fix.child import EngineChild, EngineReject, FixSessionCounters
 from adapters.links.fix.frames import FREE
-from adapters.links.fix.front import FixFront
+from adapters.links.fix.proxy import FixProxy
 from adapters.links.fix.settings import FixLinkSettings, FixSession, check_sessions
-from adapters.links.fix.store import store_next_numbers
+from adapters.links.fix.store import read_next_numbers
 
 MESSAGE_BYTES_MAX = 4 * 1024 * 1024  # quickfix takes up to 80 times that in memory while it parses one
 
@@ -62,12 +62,12 @@ class FixLink:
         check_sessions(self._sessions.values())
         self._state_dir = state_dir.absolute()
         self._on_engine_reject = on_engine_reject
-        self._counts = {client: Counts() for client in self._sessions}
+        self._counts = {client: FixSessionCounters() for client in self._sessions}
         self._children: dict[EngineChild, asyncio.Task[None]] = {}
         self._begin: Callable[[Mapping[str, FixSession]], None] | None = None
         self._changing = asyncio.Lock()
         self._lots = 0
-        self._front = FixFront(self._sessions.values(), message_bytes_max)
+        self._front = FixProxy(self._sessions.values(), message_bytes_max)
         self._front.free = self._free
         self._held_off = self._front.held_off
 
@@ -134,7 +134,7 @@ class FixLink:
             fresh = {client: each for client, each in wanted.items() if before.get(client) != each}
             gone = [client for client, each in before.items() if wanted.get(client) != each]
             for client in fresh:
-                self._counts.setdefault(client, Counts())
+                self._counts.setdefault(client, FixSessionCounters())
             await self._release(gone)
             self._sessions = wanted
             await self._front.change(wanted.values())
@@ -144,20 +144,20 @@ class FixLink:
                 log.info("fix_sessions_changed", begun=sorted(fresh), ended=sorted(gone))
 
     async def send(self, delivery: Delivery) -> None:
-        """Send a message durably into its FIX session. Raises ClientAwayError if it is not logged on.
+        """Send a message durably into its FIX session. Raises ClientUnreachableError if it is not logged on.
 
         Raises ValueError if the engine cannot parse the message, which only a faulty format causes.
         """
-        await self.send_lot([delivery], lambda: None)
+        await self.send_batch([delivery], lambda: None)
 
-    async def send_lot(self, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:
+    async def send_batch(self, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:
         """Send a batch to one client in order, calling `taken` for each. Raises as `send` does."""
         self._lots += 1
         child = self._child_of(lot[0].client)
         if child is None:
-            raise ClientAwayError(lot[0].client)
+            raise ClientUnreachableError(lot[0].client)
         under_way = [child.sending(delivery, self._lots) for delivery in lot]
-        await child.drained()
+        await child.drain()
         await asyncio.wait(under_way)  # all of them: what is sent again must not meet an answer to this lot
         for delivery, acknowledged in zip(lot, under_way, strict=True):
             acknowledged.result()
@@ -165,13 +165,13 @@ class FixLink:
             taken()
 
     async def order(self, client: str, word: str, number: int = 0) -> str:
-        """Run an operator's command on a session and return its result. Raises CommandFailedError.
+        """Run an operator's command on a session and return its result. Raises SessionCommandError.
 
         word: reset, resend (from `number` on), log-off, log-on or test.
         """
         child = self._child_of(client)
         if child is None:
-            raise CommandFailedError("it has no FIX session at this node: see `yakujo status`")
+            raise SessionCommandError("it has no FIX session at this node: see `yakujo status`")
         if word == "log-off":
             self._held_off.add(client)  # also for an engine that replaces this one
         elif word == "log-on":
@@ -199,7 +199,7 @@ class FixLink:
         """Return certificate, password and network problems, and lost messages, keyed by subject."""
         return self._front.faults()
 
-    def has_news(self) -> bool:
+    def has_new_faults(self) -> bool:
         """Return whether a client has gap-filled lost messages since `faults` was last called."""
         return self._front.left_out.is_new
 
@@ -207,7 +207,7 @@ class FixLink:
         """End a client's connection if it gives no sign of life."""
         child = self._child_of(client)
         if child is not None and self._counts[client].connected:
-            with suppress(CommandFailedError):  # then the engine refuses the new one
+            with suppress(SessionCommandError):  # then the engine refuses the new one
                 await child.order(client, FREE, 0)
 
     def _child_of(self, client: str) -> EngineChild | None:
@@ -219,11 +219,11 @@ class FixLink:
         await asyncio.gather(*(child.release(client) for child, client in found))
         for child in {child for child, _ in found if not child.sessions}:
             self._children.pop(child).cancel()
-        self._front.close_engine(self._sessions[client] for client in clients if client in self._sessions)
+        self._front.detach_engine(self._sessions[client] for client in clients if client in self._sessions)
 
     def _status(self, session: FixSession) -> SessionStatus:
         counts = self._counts[session.client]
-        next_sent, next_received = store_next_numbers(self._state_dir, session.name)
+        next_sent, next_received = read_next_numbers(self._state_dir, session.name)
         return SessionStatus(
             client=session.client,
             session=session.name,
@@ -239,9 +239,11 @@ class FixLink:
         )
 
 
-def fix_link(clients: Mapping[str, FixLinkSettings], state_dir: Path, refusals: Refusals) -> FixLink:
+def build_fix_link(
+    clients: Mapping[str, FixLinkSettings], state_dir: Path, refusals: RejectionHandler
+) -> FixLink:
     """Build the link for all FIX clients. Raises ValueError if two sessions conflict."""
-    return FixLink(_sessions(clients).values(), state_dir, on_engine_reject=refusals.refused_by_engine)
+    return FixLink(_sessions(clients).values(), state_dir, on_engine_reject=refusals.record_engine_reject)
 
 
 def _sessions(clients: Mapping[str, FixLinkSettings]) -> dict[str, FixSession]:

@@ -12,17 +12,17 @@ from dataclasses import dataclass, field
 
 from adapters.fix_checksum import checksum
 from adapters.links.fix.engine_port import PASSWORD_TAG
-from adapters.links.fix.reading import (
+from adapters.links.fix.field_scanner import (
     HEAD,
     HEAD_BYTES_MAX,
-    OF_SESSIONS,
+    SESSION_DATA_FIELDS,
     SESSION_TAGS,
     TRAILER_BYTES,
-    checksum_holds,
-    end_of,
-    fields_in,
+    find_message_end,
+    has_valid_checksum,
+    scan_fields,
 )
-from adapters.links.fix.refused_logons import RefusedLogonError, shown
+from adapters.links.fix.rejected_logons import LogonRejectedError, sanitize_for_log
 from adapters.links.fix.settings import FixSession
 from adapters.messages import CodedText
 
@@ -31,8 +31,8 @@ _BEGINNING = b"8=FIX"
 _TLS_HANDSHAKE = b"\x16\x03"
 _TAG = re.compile(rb"[1-9][0-9]{0,8}")
 _SECRETS = frozenset((b"553", b"554", b"925", b"1400"))
-_DATA = frozenset(OF_SESSIONS.values())
-_KEPT_BACK = _SECRETS | _DATA | OF_SESSIONS.keys() | {b"%d" % PASSWORD_TAG}
+_DATA = frozenset(SESSION_DATA_FIELDS.values())
+_KEPT_BACK = _SECRETS | _DATA | SESSION_DATA_FIELDS.keys() | {b"%d" % PASSWORD_TAG}
 _ONCE = SESSION_TAGS | _SECRETS | {b"8", b"9", b"10", b"98", b"108", b"141"}
 _NAMES = (49, r".+", "BROKER"), (56, r".+", "YAKUJO")
 _NEEDED = (
@@ -59,24 +59,24 @@ class Logon:
     fields: Mapping[bytes, bytes] = field(repr=False)
     plain: bytes = field(repr=False)
 
-    def octets(self, tag: int) -> bytes:
+    def raw_value(self, tag: int) -> bytes:
         """Return the bytes of a tag's value; empty if it is missing."""
         return self.fields.get(b"%d" % tag, b"")
 
     def value(self, tag: int) -> str:
         """Return a tag's value as ASCII text; empty if it is missing."""
-        return self.octets(tag).decode("ascii", "replace")
+        return self.raw_value(tag).decode("ascii", "replace")
 
 
-def logon_of(message: bytes) -> Logon:
-    """Parse a complete Logon. Raises RefusedLogonError if it is ambiguous or badly framed."""
+def parse_logon(message: bytes) -> Logon:
+    """Parse a complete Logon. Raises LogonRejectedError if it is ambiguous or badly framed."""
     head, body = _parted(message)
-    fields = list(fields_in(body + b"\x01"))
+    fields = list(scan_fields(body + b"\x01"))
     if not all(_TAG.fullmatch(tag) for tag, _ in fields):
-        raise RefusedLogonError(CodedText("logon_tag_malformed"))
+        raise LogonRejectedError(CodedText("logon_tag_malformed"))
     times = Counter(tag for tag, _ in fields)
     if twice := next((tag for tag in times if times[tag] > 1 and tag in _ONCE), None):
-        raise RefusedLogonError(CodedText("logon_tag_twice", tag=twice.decode()))
+        raise LogonRejectedError(CodedText("logon_tag_twice", tag=twice.decode()))
     known = {tag: value for tag, value in fields if tag not in _DATA}
     plain = b"".join(b"\x01%b=%b" % each for each in fields if each[0] not in _KEPT_BACK)
     return Logon(
@@ -84,18 +84,18 @@ def logon_of(message: bytes) -> Logon:
     )
 
 
-def without_secrets(logon: bytes) -> bytes:
+def strip_credentials(logon: bytes) -> bytes:
     """Remove usernames, passwords and data fields from a Logon, for the engine and its logs."""
-    return logon_of(logon).plain
+    return parse_logon(logon).plain
 
 
 def logon_for_engine(logon: bytes, password: str) -> bytes:
     """Replace the credentials in a client's Logon by the secret that the proxy shares with the engine."""
-    head, body = _parted(without_secrets(logon))
+    head, body = _parted(strip_credentials(logon))
     return _whole(head, b"%b\x01%d=%b" % (body, PASSWORD_TAG, password.encode()))
 
 
-def with_credentials(username: str | None, password: bytes | None, logon: bytes) -> bytes:
+def add_credentials(username: str | None, password: bytes | None, logon: bytes) -> bytes:
     """Add Username (553) and Password (554) to our outgoing Logon, if a password is set."""
     if password is None:
         return logon
@@ -104,7 +104,7 @@ def with_credentials(username: str | None, password: bytes | None, logon: bytes)
     return _whole(head, body + name + b"\x01554=" + password)
 
 
-def with_text(message: bytes, text: str) -> bytes:
+def add_logout_text(message: bytes, text: str) -> bytes:
     """Add a reason as Text (58) to the engine's Logout message."""
     head, body = _parted(message)
     return _whole(head, body + b"\x0158=" + text.encode())
@@ -115,8 +115,8 @@ def _parted(message: bytes) -> tuple[bytes, bytes]:
     head, length, rest = message.split(b"\x01", 2)
     body = b"\x01" + rest
     told = re.fullmatch(rb"9=(\d{1,12})", length)
-    if told is None or int(told[1]) != len(rest) - TRAILER_BYTES or not checksum_holds(message):
-        raise RefusedLogonError(_WRONG_COUNT)
+    if told is None or int(told[1]) != len(rest) - TRAILER_BYTES or not has_valid_checksum(message):
+        raise LogonRejectedError(_WRONG_COUNT)
     return head, body[: -TRAILER_BYTES - 1]
 
 
@@ -125,33 +125,33 @@ def _whole(head: bytes, body: bytes) -> bytes:
     return message + b"10=%03d\x01" % checksum(message)
 
 
-def logon_in(came: bytes) -> tuple[Logon, bytes] | None:
+def split_logon(came: bytes) -> tuple[Logon, bytes] | None:
     """Split a stream's first bytes into its Logon and the rest; None if more bytes are needed.
 
-    Raises RefusedLogonError as soon as they cannot be a Logon.
+    Raises LogonRejectedError as soon as they cannot be a Logon.
     """
     if came.startswith(_TLS_HANDSHAKE):
-        raise RefusedLogonError(CodedText("logon_unexpected_tls"))
+        raise LogonRejectedError(CodedText("logon_unexpected_tls"))
     head = HEAD.match(came)
     if came[: len(_BEGINNING)] != _BEGINNING[: len(came)] or (head is None and len(came) > HEAD_BYTES_MAX):
-        raise RefusedLogonError(_NO_FIX)
+        raise LogonRejectedError(_NO_FIX)
     if head is None:
         return None
-    if (end := end_of(came, head)) > LOGON_BYTES_MAX:
-        raise RefusedLogonError(_NO_FIX)
+    if (end := find_message_end(came, head)) > LOGON_BYTES_MAX:
+        raise LogonRejectedError(_NO_FIX)
     if end > len(came):
-        if checksum_holds(came):  # it is whole, and its length says that more must come
-            raise RefusedLogonError(_WRONG_COUNT)
+        if has_valid_checksum(came):  # it is whole, and its length says that more must come
+            raise LogonRejectedError(_WRONG_COUNT)
         return None
     if head[2] is None:
-        raise RefusedLogonError(_NO_FIX)
-    return logon_of(came[:end]), came[end:]
+        raise LogonRejectedError(_NO_FIX)
+    return parse_logon(came[:end]), came[end:]
 
 
-def session_of(logon: Logon, here: Collection[FixSession], elsewhere: Collection[FixSession]) -> FixSession:
+def find_session(logon: Logon, here: Collection[FixSession], elsewhere: Collection[FixSession]) -> FixSession:
     """Find the session that a Logon is for. here: sessions on this address; elsewhere: all others.
 
-    Raises RefusedLogonError, which names the mismatch.
+    Raises LogonRejectedError, which names the mismatch.
     """
     _check_fields(logon, _NAMES)
     theirs, ours = logon.value(49), logon.value(56)
@@ -162,19 +162,23 @@ def session_of(logon: Logon, here: Collection[FixSession], elsewhere: Collection
             _check_fields(logon, (*_NEEDED, *_NEEDED_BY.get(session.begin_string, ())), session.client)
             return session
     if alike:
-        text = CodedText("logon_version", found=shown(logon.begin_string), expected=alike[0].begin_string)
-        raise RefusedLogonError(text, alike[0].client)
+        text = CodedText(
+            "logon_version", found=sanitize_for_log(logon.begin_string), expected=alike[0].begin_string
+        )
+        raise LogonRejectedError(text, alike[0].client)
     if named:
-        text = CodedText("logon_target", found=shown(ours), expected=named[0].sender_comp_id)
-        raise RefusedLogonError(text, named[0].client)
+        text = CodedText("logon_target", found=sanitize_for_log(ours), expected=named[0].sender_comp_id)
+        raise LogonRejectedError(text, named[0].client)
     for session in elsewhere:
         if session.target_comp_id == theirs:
-            raise RefusedLogonError(CodedText("logon_port", port=session.port), session.client)
-    raise RefusedLogonError(CodedText("logon_sender", found=shown(theirs)))
+            raise LogonRejectedError(CodedText("logon_port", port=session.port), session.client)
+    raise LogonRejectedError(CodedText("logon_sender", found=sanitize_for_log(theirs)))
 
 
 def _check_fields(logon: Logon, needed: Iterable[tuple[int, str, str]], client: str | None = None) -> None:
     for tag, form, example in needed:
         if not re.fullmatch(form, value := logon.value(tag)):
             code = "logon_tag_wrong" if value else "logon_tag_missing"
-            raise RefusedLogonError(CodedText(code, tag=tag, found=shown(value), example=example), client)
+            raise LogonRejectedError(
+                CodedText(code, tag=tag, found=sanitize_for_log(value), example=example), client
+            )

@@ -13,9 +13,9 @@ from itertools import takewhile
 from pathlib import Path
 from typing import NamedTuple
 
-from adapters.durable_files import put_in_place
-from adapters.links.fix.reading import ADMINISTRATIVE, message_type, value_in
-from adapters.links.fix.store import store_epoch, stored_backwards
+from adapters.durable_files import replace_durably
+from adapters.links.fix.field_scanner import ADMINISTRATIVE, message_type, tag_value
+from adapters.links.fix.store import read_epoch, read_sent_backwards
 
 _ON_THE_WAY = timedelta(seconds=10)  # a client that is heard has what was sent so long before
 
@@ -31,12 +31,12 @@ class PossibleResend(NamedTuple):
         """The sequence number under which the message was first sent."""
         return int(self.id.rpartition(".")[2])
 
-    def is_of(self, epoch: str) -> bool:
+    def is_from_epoch(self, epoch: str) -> bool:
         """Return whether the message was first sent in this epoch (period between sequence resets)."""
         return self.id.startswith(f"{epoch}.")
 
 
-class PossibleResends:
+class ResendQueue:
     """One session's ordered, file-backed queue of messages to resend. Thread-safe."""
 
     def __init__(self, state_dir: Path, session: str) -> None:
@@ -62,7 +62,7 @@ class PossibleResends:
         kept = {name: base64.b64encode(raw).decode() for name, raw in both.items()}
         part = self._path.with_suffix(".again-new")
         part.write_text(json.dumps(kept), encoding="ascii")
-        put_in_place(part, self._path)
+        replace_durably(part, self._path)
 
     def waiting(self) -> list[PossibleResend]:
         """List the queued messages in order."""
@@ -73,12 +73,12 @@ class PossibleResends:
         return [PossibleResend(name, base64.b64decode(raw)) for name, raw in kept.items()]
 
 
-def sent_since(state_dir: Path, session: str, number: int) -> list[PossibleResend]:
+def list_sent_since(state_dir: Path, session: str, number: int) -> list[PossibleResend]:
     """List a session's business messages sent with this sequence number or a later one."""
     return _sent(state_dir, session, lambda sent, _: sent >= number)
 
 
-def perhaps_lost(state_dir: Path, session: str, taken: int, heard: datetime) -> list[PossibleResend]:
+def find_unconfirmed(state_dir: Path, session: str, taken: int, heard: datetime) -> list[PossibleResend]:
     """List a session's sent business messages that the client may not have received.
 
     taken: the highest sequence number that it has confirmed. heard: when it last sent anything.
@@ -89,8 +89,8 @@ def perhaps_lost(state_dir: Path, session: str, taken: int, heard: datetime) -> 
 
 def _sent(state_dir: Path, session: str, counts: Callable[[int, bytes], bool]) -> list[PossibleResend]:
     """The last business messages, as far back as all count."""
-    epoch = store_epoch(state_dir, session)
-    last = takewhile(lambda each: counts(*each), stored_backwards(state_dir, session))
+    epoch = read_epoch(state_dir, session)
+    last = takewhile(lambda each: counts(*each), read_sent_backwards(state_dir, session))
     found = [PossibleResend(f"{epoch}.{sent}", raw) for sent, raw in last if _is_business(raw)]
     return found[::-1]
 
@@ -100,5 +100,5 @@ def _is_business(raw: bytes) -> bool:
 
 
 def _sent_at(raw: bytes) -> datetime:
-    whole_seconds = value_in(raw, 52)[:17]  # quickfix writes it into each message
+    whole_seconds = tag_value(raw, 52)[:17]  # quickfix writes it into each message
     return datetime.strptime(whole_seconds, "%Y%m%d-%H:%M:%S").replace(tzinfo=UTC)

@@ -5,9 +5,9 @@ import re
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 
+from adapters.links.fix.field_scanner import HEAD, HEAD_BYTES_MAX, find_message_end
 from adapters.links.fix.logon import LOGON_BYTES_MAX
-from adapters.links.fix.reading import HEAD, HEAD_BYTES_MAX, end_of
-from adapters.links.fix.streams import ByteStream, PlainStream
+from adapters.links.fix.streams import ByteStream, TcpStream
 
 LAST_SECONDS_MAX = 2.0
 _LOGON = b"35=A\x01"
@@ -15,11 +15,11 @@ _LOGON = b"35=A\x01"
 Rewrite = Callable[[bytes], bytes]
 
 
-class BrokenStreamError(Exception):
+class MessageTooLongError(Exception):
     """A FIX stream contains a message above the size limit."""
 
 
-class MessageCutter:
+class FixStreamSplitter:
     """Splits a byte stream into FIX messages, and rewrites logons and others by a callback each.
 
     Bytes between messages are dropped, as FIX prescribes: the engine might take them for a message's start.
@@ -32,10 +32,10 @@ class MessageCutter:
         self._held = bytearray()
         self._needed = 0
 
-    def pass_on(self, chunk: bytes) -> bytes:
+    def feed(self, chunk: bytes) -> bytes:
         """Add a chunk and return the complete messages, rewritten; an incomplete one stays buffered.
 
-        Raises BrokenStreamError for an oversized message.
+        Raises MessageTooLongError for an oversized message.
         """
         self._held += chunk
         if len(self._held) < self._needed:
@@ -53,10 +53,10 @@ class MessageCutter:
         """Where the message ends, or what must be there first to know its limit."""
         if not found[2] and len(found.string) < found.end() + len(_LOGON):
             return found.end() + len(_LOGON)
-        end = end_of(found.string, found)
+        end = find_message_end(found.string, found)
         whole, limit = end - found.start(), LOGON_BYTES_MAX if found[2] else self._message_bytes_max
         if whole > limit:
-            raise BrokenStreamError(f"a message of {whole} bytes; at most {limit} are taken")
+            raise MessageTooLongError(f"a message of {whole} bytes; at most {limit} are taken")
         return end
 
 
@@ -68,16 +68,16 @@ def _beginning(chunk: bytes, at: int) -> int:
     return next((len(chunk) - n for n in (4, 3, 2, 1) if chunk.endswith(b"8=FIX"[:n])), len(chunk))
 
 
-async def pass_between(
-    client: ByteStream, engine: PlainStream, to_engine: MessageCutter, to_client: MessageCutter | None
+async def relay_messages(
+    client: ByteStream, engine: TcpStream, to_engine: FixStreamSplitter, to_client: FixStreamSplitter | None
 ) -> None:
     """Relay between client and engine until either closes. to_client: None to pass bytes unchanged."""
     directions = (_pass(client, engine, to_engine), _pass(engine, client, to_client))
     await _until_one_ends(*directions)
-    await _heard_out(engine)
+    await _drain_engine(engine)
 
 
-async def _heard_out(engine: PlainStream) -> None:
+async def _drain_engine(engine: TcpStream) -> None:
     """Let the engine read the client's last bytes, such as its Logout, before closing.
 
     If we close with the engine's output unread, it can no longer identify us and reads nothing.
@@ -89,9 +89,9 @@ async def _heard_out(engine: PlainStream) -> None:
                 pass
 
 
-async def _pass(source: ByteStream, target: ByteStream, gauge: MessageCutter | None) -> None:
+async def _pass(source: ByteStream, target: ByteStream, gauge: FixStreamSplitter | None) -> None:
     while chunk := await source.read():
-        if passed := gauge.pass_on(chunk) if gauge else chunk:
+        if passed := gauge.feed(chunk) if gauge else chunk:
             await target.write(passed)
 
 

@@ -1,4 +1,4 @@
-"""Narrows the engine's ResendRequests to the messages that are really missing.
+"""Narrows the engine's ResendRequestLimiter to the messages that are really missing.
 
 quickfix requests everything from the first missing number on (16=0), including messages received after the
 gap. A client that persists nothing gap-fills them all, so those would be dropped without its knowledge. The
@@ -8,51 +8,51 @@ request is therefore cut off at the end of the gap.
 import re
 
 from adapters.fix_checksum import checksum
-from adapters.links.fix.envelope import is_whole
-from adapters.links.fix.missing_numbers import MissingNumbers, Numbers
-from adapters.links.fix.reading import HEAD_BYTES_MAX, sequence_number, value_in
+from adapters.links.fix.envelope import is_well_framed
+from adapters.links.fix.field_scanner import HEAD_BYTES_MAX, sequence_number, tag_value
+from adapters.links.fix.sequence_gaps import GapTracker, Numbers
 
 _REQUEST = b"\x0135=2\x01"
 _TO_THE_END = re.compile(rb"\x0116=0+(?=\x01)")
 _LENGTH = re.compile(rb"\x019=\d+\x01")
 
 
-class ResendRequests:
-    """Tracks sequence gaps on one FIX connection, and limits our ResendRequests to them."""
+class ResendRequestLimiter:
+    """Tracks sequence gaps on one FIX connection, and limits our ResendRequestLimiter to them."""
 
     def __init__(self, logon: bytes = b"") -> None:
-        self.logged_on(logon)
+        self.on_logon(logon)
 
-    def logged_on(self, logon: bytes) -> None:
+    def on_logon(self, logon: bytes) -> None:
         """Restart tracking at a client's Logon, whose sequence numbers may have been reset."""
         self._last = self._logon = sequence_number(logon) or 0
         self._after_gaps = [self._last]  # numbers before which others may be missing
-        self._missing = MissingNumbers()
+        self._missing = GapTracker()
 
-    def came(self, message: bytes) -> Numbers:
+    def on_message(self, message: bytes) -> Numbers:
         """Record a client's message; return the sequence numbers since logon that will never arrive.
 
         A garbled message does not count: the engine skips and requests it. A gap before the Logon is ignored,
         since it may consist of failed Logons alone.
         """
         number = sequence_number(message) or 0
-        if not is_whole(message):
+        if not is_well_framed(message):
             return ()
         if number > self._last + 1:
             self._after_gaps.append(number)
         self._last = max(self._last, number)
-        return self._missing.came(message, number)
+        return self._missing.on_message(message, number)
 
-    def narrowed(self, message: bytes) -> bytes:
+    def narrow(self, message: bytes) -> bytes:
         """Limit an open-ended ResendRequest to the gap; return other outgoing messages unchanged."""
         if _REQUEST not in message[:HEAD_BYTES_MAX]:
             return message
-        first, last = (int(value_in(message, tag) or 0) for tag in (7, 16))
+        first, last = (int(tag_value(message, tag) or 0) for tag in (7, 16))
         behind = [number for number in self._after_gaps if number > first]
         if last or len(behind) != 1:  # several gaps: all of them are filled by one answer
-            self._missing.asked(range(max(first, self._logon + 1), (last or self._last) + 1))
+            self._missing.on_resend_request(range(max(first, self._logon + 1), (last or self._last) + 1))
             return message
-        self._missing.asked(range(max(first, self._logon + 1), behind[0]))
+        self._missing.on_resend_request(range(max(first, self._logon + 1), behind[0]))
         head, _, body = message.partition(b"\x0135=")
         body = _TO_THE_END.sub(b"\x0116=%d" % (behind[0] - 1), b"35=" + body[: body.rfind(b"\x0110=") + 1], 1)
         whole = _LENGTH.sub(b"\x019=%d\x01" % len(body), head + b"\x01", 1) + body

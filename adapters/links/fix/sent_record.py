@@ -13,8 +13,8 @@ import os
 from pathlib import Path
 from typing import NamedTuple
 
-from adapters.durable_files import put_in_place
-from adapters.links.fix.store import store_epoch, store_next_numbers
+from adapters.durable_files import replace_durably
+from adapters.links.fix.store import read_epoch, read_next_numbers
 
 SENT_IDS_MAX = 100_000
 _NOBODY = ""
@@ -28,7 +28,7 @@ class SentNumber(NamedTuple):
     id: str
 
 
-class SentRecord:
+class SentDeliveryLog:
     """One session's append-only file of delivery ids and sequence numbers, compacted at times."""
 
     def __init__(self, state_dir: Path, session: str, ids_max: int = SENT_IDS_MAX) -> None:
@@ -43,12 +43,12 @@ class SentRecord:
     def __contains__(self, delivery: str) -> bool:
         return any(delivery in numbers for numbers in self._numbers.values())
 
-    def name_of(self, epoch: str, number: int) -> str | None:
+    def find_delivery(self, epoch: str, number: int) -> str | None:
         """Return the id of the delivery sent with this sequence number; None if there is none."""
         numbers = self._numbers.get(epoch, {})
         return next((name for name, own in numbers.items() if own == number), None)
 
-    def note(self, note: SentNumber) -> None:
+    def record(self, note: SentNumber) -> None:
         """Record a delivery's sequence number before quickfix writes the message to its store."""
         self._keep(note)
         os.write(self._descriptor, _line(note))
@@ -75,8 +75,8 @@ class SentRecord:
         self._numbers.setdefault(note.epoch, {})[note.id] = note.number
 
     def _kept(self, state_dir: Path, session: str) -> list[SentNumber]:
-        epoch, (next_number, _) = store_epoch(state_dir, session), store_next_numbers(state_dir, session)
-        latest = {(note.epoch, note.number): note for note in notes_in(self._path)}
+        epoch, (next_number, _) = read_epoch(state_dir, session), read_next_numbers(state_dir, session)
+        latest = {(note.epoch, note.number): note for note in read_sent_numbers(self._path)}
         noted = (note for note in latest.values() if note.id != _NOBODY)
         return [note for note in noted if note.epoch != epoch or note.number < next_number]
 
@@ -92,7 +92,7 @@ class SentRecord:
         fresh = self._path.with_suffix(".sent-new")
         descriptor = os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_APPEND, 0o600)
         os.write(descriptor, b"".join(map(_line, notes[-self._ids_max :])))
-        put_in_place(fresh, self._path)
+        replace_durably(fresh, self._path)
         return descriptor
 
 
@@ -100,7 +100,7 @@ def _line(note: SentNumber) -> bytes:
     return f"{note.epoch} {note.number} {note.id}\n".encode()
 
 
-def notes_in(path: Path) -> list[SentNumber]:
+def read_sent_numbers(path: Path) -> list[SentNumber]:
     """Read the records of a sent-deliveries file, ignoring a last line cut short by a crash."""
     try:
         lines = path.read_bytes().split(b"\n")[:-1]

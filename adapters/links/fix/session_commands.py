@@ -9,11 +9,11 @@ import time
 from collections.abc import Callable
 from typing import Any, Protocol
 
-from adapters.links.fix.callbacks import SessionBook
-from adapters.links.fix.crash_exit import guarded
+from adapters.links.fix.callbacks import FixSessionState
+from adapters.links.fix.crash_exit import exit_on_error
 from adapters.links.fix.frames import FREE, RELEASE
 from adapters.links.fix.handover import Handover
-from adapters.links.fix.possible_resends import PossibleResend, sent_since
+from adapters.links.fix.possible_resends import PossibleResend, list_sent_since
 
 HOURS_LOOK_SECONDS = 1.0
 LOGOUT_SECONDS_MAX = 3.0
@@ -23,16 +23,16 @@ RESENT_MAX = 10_000
 _LOOK_SECONDS = 0.02
 
 
-class CommandRefusedError(Exception):
+class CommandRejectedError(Exception):
     """The FIX engine could not carry out a session command; the message gives the reason."""
 
 
-class CommandedSession(Protocol):
+class ControllableSession(Protocol):
     """The interface of a quickfix session that session commands need."""
 
-    book: SessionBook
+    book: FixSessionState
 
-    def live(self) -> Any:
+    def lookup(self) -> Any:
         """Return quickfix's own session object, which must not be kept."""
         ...
 
@@ -40,7 +40,7 @@ class CommandedSession(Protocol):
         """Return whether quickfix still holds a connection for the session, logged on or not."""
         ...
 
-    def test(self, name: str) -> None:
+    def send_test_request(self, name: str) -> None:
         """Send a TestRequest with this TestReqID."""
         ...
 
@@ -48,7 +48,9 @@ class CommandedSession(Protocol):
 class SessionCommands:
     """Executes the commands and schedule of one FIX session. send_again: sends queued resends."""
 
-    def __init__(self, session: CommandedSession, handover: Handover, send_again: Callable[[], None]) -> None:
+    def __init__(
+        self, session: ControllableSession, handover: Handover, send_again: Callable[[], None]
+    ) -> None:
         self._session = session
         self._book = session.book
         self._handover = handover
@@ -58,18 +60,20 @@ class SessionCommands:
         self._is_released = False
         self._is_shut = False  # to a stranger, until the client comes
 
-    def begin(self, *, held_off: bool) -> None:
+    def start(self, *, held_off: bool) -> None:
         """Apply an operator's log-off and start the schedule, before the engine makes any connection."""
         self._held_off = held_off
         if held_off:
-            self._session.live().logout()
+            self._session.lookup().logout()
         if self._book.settings.hours is not None:
             self._keep_hours()
-            threading.Thread(target=guarded(self._keep_hours_forever), name="hours", daemon=True).start()
+            threading.Thread(
+                target=exit_on_error(self._keep_hours_forever), name="hours", daemon=True
+            ).start()
 
-    def meet(self, *, is_stranger: bool) -> None:
+    def screen_peer(self, *, is_stranger: bool) -> None:
         """Disable the session for a peer that bypassed the proxy, and re-enable it for the client."""
-        live = self._session.live()
+        live = self._session.lookup()
         if is_stranger and live.isEnabled():
             live.logout()
             self._is_shut = True
@@ -77,8 +81,8 @@ class SessionCommands:
             self._is_shut = False
             self._let_in()
 
-    def carry_out(self, word: str, number: int) -> str:
-        """Execute the command `word` and return its result text. Raises CommandRefusedError."""
+    def execute(self, word: str, number: int) -> str:
+        """Execute the command `word` and return its result text. Raises CommandRejectedError."""
         commands: dict[str, Callable[[], str]] = {
             RELEASE: self._release,
             FREE: self._free,
@@ -95,21 +99,21 @@ class SessionCommands:
         """Leave the session and its files to another engine."""
         self._end("the session's settings have changed")
         self._is_released = True
-        self._book.ended()
+        self._book.on_shutdown()
         return "released"
 
     def _free(self) -> str:
         """Drop a client's old connection if it is dead: a failed network does not report its end."""
-        live = self._session.live()
+        live = self._session.lookup()
         if live.isLoggedOn():
             if self._answers(SIGN_SECONDS_MAX):
-                raise CommandRefusedError("its other connection answers")
+                raise CommandRejectedError("its other connection answers")
             live.disconnect()
             _until(lambda: not self._session.is_connected(), LOGOUT_SECONDS_MAX)
         return "it can log on"
 
     def _log_off(self) -> str:
-        was_there = self._session.live().isLoggedOn()
+        was_there = self._session.lookup().isLoggedOn()
         self._held_off = True
         self._end("logged off by the service provider")
         return (
@@ -122,7 +126,7 @@ class SessionCommands:
         self._held_off = False
         if self._book.opened() is None:
             return "it can log on when its hours begin"
-        self._session.live().logon()
+        self._session.lookup().logon()
         return "it can log on" if self._book.settings.role == "acceptor" else "it is being connected"
 
     def _reset(self) -> str:
@@ -134,24 +138,24 @@ class SessionCommands:
         return f"the sequence numbers of both directions restart at 1 with the next logon{told}"
 
     def _resend(self, number: int) -> str:
-        found = sent_since(self._book.state_dir, self._book.settings.name, number)
+        found = list_sent_since(self._book.state_dir, self._book.settings.name, number)
         if not found:
-            raise CommandRefusedError(f"no business message was sent under number {number} or a later one")
+            raise CommandRejectedError(f"no business message was sent under number {number} or a later one")
         if len(found) > RESENT_MAX:
             text = f"{len(found)} messages were sent since; at most {RESENT_MAX} are sent again at once"
-            raise CommandRefusedError(f"{text}: give a later number")
+            raise CommandRejectedError(f"{text}: give a later number")
         this_time = secrets.token_hex(4)
         self._book.resends.add([PossibleResend(f"{one.id}.{this_time}", one.raw) for one in found])
         self._send_again()
-        when = "" if self._session.live().isLoggedOn() else " with the next logon"
+        when = "" if self._session.lookup().isLoggedOn() else " with the next logon"
         return f"{len(found)} messages are sent again{when}, marked as repeated (97=Y)"
 
     def _test(self) -> str:
-        if not self._session.live().isLoggedOn():
-            raise CommandRefusedError("it is not logged on")
+        if not self._session.lookup().isLoggedOn():
+            raise CommandRejectedError("it is not logged on")
         began = time.monotonic()
         if not self._answers(ANSWER_SECONDS_MAX):
-            raise CommandRefusedError(
+            raise CommandRejectedError(
                 f"it has not answered a test request within {ANSWER_SECONDS_MAX:.0f} seconds"
             )
         return f"it has answered a test request after {(time.monotonic() - began) * 1000:.0f} ms"
@@ -159,7 +163,7 @@ class SessionCommands:
     def _answers(self, seconds: float) -> bool:
         """Whether the client answers a test request; then it has taken all that was sent before."""
         name = f"TEST-{secrets.token_hex(4)}"
-        self._session.test(name)
+        self._session.send_test_request(name)
         return _until(lambda: self._book.last_answer == name, seconds)
 
     def _keep_hours_forever(self) -> None:
@@ -174,34 +178,34 @@ class SessionCommands:
         if self._is_released:
             return
         if opened is None:
-            if self._session.live().isEnabled():
+            if self._session.lookup().isEnabled():
                 self._confirm()
                 self._end("the session's hours are over")
-        elif self._book.numbered_since() < opened:
+        elif self._book.last_reset_at() < opened:
             self._confirm()
             self._end("the sequence numbers restart at 1")
             self._restart_numbers()
             self._let_in()
-        elif not self._session.live().isEnabled():
+        elif not self._session.lookup().isEnabled():
             self._let_in()
 
     def _confirm(self) -> None:
         """Learn what the client has taken: once its numbers restart it cannot ask for the rest."""
-        if self._session.live().isLoggedOn():
+        if self._session.lookup().isLoggedOn():
             self._answers(LOGOUT_SECONDS_MAX)
 
     def _end(self, reason: str) -> None:
         """End the connection and take no other; what came is stored when this returns."""
-        live, self._is_shut = self._session.live(), False
+        live, self._is_shut = self._session.lookup(), False
         live.logout(reason)
         _until(lambda: not live.isLoggedOn(), LOGOUT_SECONDS_MAX)
         live.disconnect()
-        self._handover.drain_of(self._book.received)
+        self._handover.drain_session(self._book.received)
 
     def _restart_numbers(self) -> int:
         """Reset the numbers while the client is away; return how many messages will be resent."""
-        book, live = self._book, self._session.live()
-        lost = book.perhaps_lost()
+        book, live = self._book, self._session.lookup()
+        lost = book.list_unconfirmed()
         if lost:
             book.resends.add(lost)
         live.reset()
@@ -211,7 +215,7 @@ class SessionCommands:
 
     def _let_in(self) -> None:
         if not self._held_off and self._book.opened() is not None:
-            self._session.live().logon()
+            self._session.lookup().logon()
 
 
 def _until(condition: Callable[[], bool], seconds: float) -> bool:

@@ -10,10 +10,10 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 from pydantic import AfterValidator, Field, model_validator
 from typing_extensions import override
 
-from adapters.formats.fix.dictionary import installed, load
+from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.links.fix.access_settings import FixAccessSettings
-from adapters.links.fix.hours import WEEKDAYS, Hours, Weekday
-from adapters.links.fix.reading import DataFields
+from adapters.links.fix.field_scanner import DataFields
+from adapters.links.fix.schedule import WEEKDAYS, FixSchedule, Weekday
 from adapters.settings_text import HOST, is_loopback
 
 
@@ -110,18 +110,18 @@ class FixLinkSettings(FixAccessSettings):
         return self
 
     @property
-    def hours(self) -> Hours | None:
+    def hours(self) -> FixSchedule | None:
         """The session's schedule; None if it is always open, or daily in UTC, which quickfix handles."""
         if self.start_time is None or self.end_time is None:
             return None
         if self.time_zone is None and self.days == WEEKDAYS and not self.holidays:
             return None
         start, end = time.fromisoformat(self.start_time), time.fromisoformat(self.end_time)
-        return Hours(start, end, ZoneInfo(self.time_zone or "UTC"), self.days, self.holidays)
+        return FixSchedule(start, end, ZoneInfo(self.time_zone or "UTC"), self.days, self.holidays)
 
     @property
     @override
-    def of_format(self) -> Mapping[str, Any]:
+    def format_overrides(self) -> Mapping[str, Any]:
         """The FIX version, dictionary and character set that the session dictates to the format."""
         return {
             "begin_string": self.begin_string,
@@ -133,7 +133,7 @@ class FixLinkSettings(FixAccessSettings):
 
     @property
     @override
-    def files_kept(self) -> tuple[Path, ...]:
+    def startup_files(self) -> tuple[Path, ...]:
         """The data dictionary, if any. Certificates and the password are read at each logon."""
         return (self.data_dictionary,) if self.data_dictionary else ()
 
@@ -147,13 +147,13 @@ class FixLinkSettings(FixAccessSettings):
 
     @property
     @override
-    def listens(self) -> tuple[str, int] | None:
+    def listen_address(self) -> tuple[str, int] | None:
         """The host and port on which an acceptor listens; None for an initiator."""
         return (self.host, self.port) if self.role == "acceptor" else None
 
     @property
     @override
-    def exposed(self) -> str:
+    def exposure_warning(self) -> str:
         """A warning if an unprotected acceptor is reachable from other machines; else empty."""
         if self.role == "initiator" or self.is_protected or is_loopback(self.host):
             return ""
@@ -172,8 +172,8 @@ class FixLinkSettings(FixAccessSettings):
     def dictionaries(self) -> tuple[Path, ...]:
         """The paths of the data dictionaries; with FIXT.1.1 the transport dictionary comes first."""
         if self.begin_string != "FIXT.1.1":
-            return (self.data_dictionary or installed(self.begin_string),)
-        return installed(self.begin_string), self.data_dictionary or installed("FIX.5.0SP2")
+            return (self.data_dictionary or get_installed_path(self.begin_string),)
+        return get_installed_path(self.begin_string), self.data_dictionary or get_installed_path("FIX.5.0SP2")
 
 
 class FixSession(FixLinkSettings):
@@ -188,7 +188,7 @@ class FixSession(FixLinkSettings):
         return {length.encode(): data.encode() for length, data in found.items()}
 
     @property
-    def engine_words(self) -> dict[str, Any]:
+    def engine_config(self) -> dict[str, Any]:
         """The session's settings for the engine process, as a JSON-compatible dict."""
         hours = self.hours
         return {

@@ -16,7 +16,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import BinaryIO
 
-from adapters.durable_files import put_in_place, sync
+from adapters.durable_files import replace_durably, sync_folder
 
 NUMBERS_SKIPPED_AFTER_POWER_CUT = 1000
 STORED = "stored"
@@ -25,7 +25,7 @@ _SECOND = 10**9  # in nanoseconds
 _BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 
 
-def store_epoch(state_dir: Path, session: str) -> str:
+def read_epoch(state_dir: Path, session: str) -> str:
     """Return the id of a session's epoch (period between sequence resets); empty without a store.
 
     The id is the session file's modification time: the text in that file has whole seconds only, and two
@@ -50,7 +50,7 @@ def restore_epoch(state_dir: Path, session: str) -> None:
             os.utime(made, ns=(marked, marked))
 
 
-def store_next_numbers(state_dir: Path, session: str) -> tuple[int, int]:
+def read_next_numbers(state_dir: Path, session: str) -> tuple[int, int]:
     """Read a session's next outgoing and incoming sequence numbers; (1, 1) without a store."""
     try:
         sending, receiving = (state_dir / f"{session}.seqnums").read_text("ascii").split(":")
@@ -59,7 +59,7 @@ def store_next_numbers(state_dir: Path, session: str) -> tuple[int, int]:
         return 1, 1
 
 
-def stored_backwards(state_dir: Path, session: str) -> Iterator[tuple[int, bytes]]:
+def read_sent_backwards(state_dir: Path, session: str) -> Iterator[tuple[int, bytes]]:
     """Yield number and bytes of the messages sent since the last sequence reset, newest first."""
     try:
         places, body = ((state_dir / f"{session}.{part}").open("rb") for part in ("header", "body"))
@@ -94,10 +94,10 @@ def sync_store(state_dir: Path, session: str) -> None:
             os.fsync(descriptor)
         finally:
             os.close(descriptor)
-    sync(state_dir)
+    sync_folder(state_dir)
 
 
-class PowerCut:
+class PowerCutRecovery:
     """Skips outgoing FIX sequence numbers after the host went down without a clean shutdown.
 
     The store may then lag behind what the peer has seen, and a reused number blocks the session until an
@@ -115,22 +115,22 @@ class PowerCut:
         last = self._note.read_text("ascii") if self._note.exists() else boot
         part = self._note.with_suffix(".boot-new")
         part.write_text(boot, "ascii")
-        put_in_place(part, self._note)
-        if last == boot or not store_epoch(self._state_dir, self._session):
+        replace_durably(part, self._note)
+        if last == boot or not read_epoch(self._state_dir, self._session):
             return 0
-        sending, receiving = store_next_numbers(self._state_dir, self._session)
+        sending, receiving = read_next_numbers(self._state_dir, self._session)
         skipped = NUMBERS_SKIPPED_AFTER_POWER_CUT
         _write_numbers(self._state_dir, self._session, sending + skipped, receiving)
         return skipped
 
-    def ended_well(self) -> None:
+    def record_clean_shutdown(self) -> None:
         """Sync the store and record a clean shutdown, so that no numbers are skipped after a reboot."""
         with suppress(FileNotFoundError):
             sync_store(self._state_dir, self._session)
         self._note.unlink(missing_ok=True)
 
 
-class Mark:
+class SequenceWatermark:
     """A file that holds the sequence number up to which a session's messages are processed.
 
     It may lag, after a power cut for instance, which costs a repetition. It is never ahead.
@@ -143,12 +143,12 @@ class Mark:
 
     def set(self, number: int) -> None:
         """Record that all messages up to sequence number `number` are processed."""
-        words = f"{store_epoch(self._state_dir, self._session)} {number}"
+        words = f"{read_epoch(self._state_dir, self._session)} {number}"
         os.pwrite(self._descriptor, f"{words:<48}\n".encode(), 0)
 
     def number(self) -> int:
         """Return the marked sequence number; 0 if none was marked since the last sequence reset."""
-        epoch = store_epoch(self._state_dir, self._session)
+        epoch = read_epoch(self._state_dir, self._session)
         marked, _, number = (
             os.pread(self._descriptor, 64, 0).decode("ascii", "replace").strip().partition(" ")
         )
@@ -159,17 +159,17 @@ class Mark:
         return datetime.fromtimestamp(os.fstat(self._descriptor).st_mtime, UTC)
 
 
-class StoredMark(Mark):
+class StoredWatermark(SequenceWatermark):
     """The sequence number up to which the daemon has stored all received FIX messages."""
 
     def __init__(self, state_dir: Path, session: str) -> None:
         super().__init__(state_dir, session, STORED)
 
-    def go_back(self) -> int:
+    def rewind(self) -> int:
         """Before quickfix starts, rewind its incoming number to the first unstored; return by how many."""
-        if not store_epoch(self._state_dir, self._session):
+        if not read_epoch(self._state_dir, self._session):
             return 0
-        sending, receiving = store_next_numbers(self._state_dir, self._session)
+        sending, receiving = read_next_numbers(self._state_dir, self._session)
         expected = min(receiving, self.number() + 1)
         if expected < receiving:
             _write_numbers(self._state_dir, self._session, sending, expected)

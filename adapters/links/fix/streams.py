@@ -34,7 +34,7 @@ class ByteStream(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class PlainStream:
+class TcpStream:
     """An unencrypted TCP connection."""
 
     reader: asyncio.StreamReader
@@ -64,7 +64,7 @@ class TlsStream:
     peer: the peer's certificate chain, leaf first, set by the handshake.
     """
 
-    def __init__(self, inner: PlainStream, context: SSL.Context, host: str | None) -> None:
+    def __init__(self, inner: TcpStream, context: SSL.Context, host: str | None) -> None:
         self._inner = inner
         self._tls = SSL.Connection(context, None)
         if host is None:
@@ -75,7 +75,7 @@ class TlsStream:
                 self._tls.set_tlsext_host_name(host.encode("idna"))
         self.peer: tuple[Certificate, ...] = ()
 
-    async def shake(self) -> None:
+    async def handshake(self) -> None:
         """Perform the TLS handshake and record the peer's certificates. Raises TlsError."""
         while True:
             try:
@@ -145,7 +145,7 @@ def _is_address(host: str) -> bool:
     return True
 
 
-def tls_context(certificates: tuple[Certificate, ...], key: Any, *, accepts: bool) -> SSL.Context:
+def build_tls_context(certificates: tuple[Certificate, ...], key: Any, *, accepts: bool) -> SSL.Context:
     """Build a TLS context that presents our chain and requires, but does not verify, the peer's."""
     context = SSL.Context(SSL.TLS_SERVER_METHOD if accepts else SSL.TLS_CLIENT_METHOD)
     context.set_min_proto_version(SSL.TLS1_2_VERSION)

@@ -17,7 +17,7 @@ from io import BufferedReader
 from pathlib import Path
 from typing import BinaryIO, Final
 
-from adapters.durable_files import put_in_place, sync
+from adapters.durable_files import replace_durably, sync_folder
 
 FOLDER_MODE: Final = 0o700
 FILE_MODE: Final = 0o640
@@ -46,11 +46,11 @@ class FileIdentity:
     changed_ns: int
 
 
-class NotRegularError(OSError):
+class NotRegularFileError(OSError):
     """The entry is a symbolic link, a folder, a pipe or a device: it is never opened as a file."""
 
 
-class StillChangingError(OSError):
+class FileChangingError(OSError):
     """A file is still being written, or changed while it was read."""
 
 
@@ -62,7 +62,7 @@ def make_folder(folder: Path) -> None:
     folder.mkdir(mode=FOLDER_MODE, exist_ok=True)
 
 
-def names_in(folder: Path, is_meant: Callable[[str], bool], count_max: int) -> tuple[list[str], list[str]]:
+def list_names(folder: Path, is_meant: Callable[[str], bool], count_max: int) -> tuple[list[str], list[str]]:
     """List a folder's names that pass `is_meant` and those that do not, sorted, `count_max` of each."""
     with os.scandir(folder) as entries:
         names = [entry.name for entry in entries]
@@ -70,23 +70,23 @@ def names_in(folder: Path, is_meant: Callable[[str], bool], count_max: int) -> t
     return heapq.nsmallest(count_max, filter(is_meant, names)), heapq.nsmallest(count_max, others)
 
 
-def identity_of(file: Path) -> FileIdentity:
-    """Return a file's inode, size and time. Raises NotRegularError for a link, folder or device."""
+def stat_identity(file: Path) -> FileIdentity:
+    """Return a file's inode, size and time. Raises NotRegularFileError for a link, folder or device."""
     return _identity(os.lstat(file))
 
 
-def read_whole(file: Path, expected: FileIdentity) -> bytes:
-    """Read a completely written file. Raises StillChangingError if it differs from `expected`."""
-    with open_whole(file, expected) as opened:
+def read_complete(file: Path, expected: FileIdentity) -> bytes:
+    """Read a completely written file. Raises FileChangingError if it differs from `expected`."""
+    with open_complete(file, expected) as opened:
         raw = opened.read(expected.size + 1)
         check_unchanged(opened, expected)
         if len(raw) != expected.size:
-            raise StillChangingError(f"{file.name} changed while it was read")
+            raise FileChangingError(f"{file.name} changed while it was read")
     return raw
 
 
-def open_whole(file: Path, expected: FileIdentity) -> BufferedReader:
-    """Open a completely written file. Raises StillChangingError if it differs from `expected`.
+def open_complete(file: Path, expected: FileIdentity) -> BufferedReader:
+    """Open a completely written file. Raises FileChangingError if it differs from `expected`.
 
     Also raises it while the file is still being written under its final name, as in a copy to a share.
     """
@@ -103,14 +103,14 @@ def open_whole(file: Path, expected: FileIdentity) -> BufferedReader:
 
 
 def check_unchanged(opened: BinaryIO, expected: FileIdentity) -> None:
-    """Raise StillChangingError if an open file's inode, size or time differs from `expected`."""
+    """Raise FileChangingError if an open file's inode, size or time differs from `expected`."""
     if _identity(os.fstat(opened.fileno())) != expected:
-        raise StillChangingError("it changed while it was read")
+        raise FileChangingError("it changed while it was read")
 
 
 def _check_written(descriptor: int) -> None:
     if _is_being_written(descriptor):
-        raise StillChangingError("somebody still writes it")
+        raise FileChangingError("somebody still writes it")
 
 
 def _is_being_written(descriptor: int) -> bool:
@@ -129,7 +129,7 @@ def _is_being_written(descriptor: int) -> bool:
     return status.st_ctime_ns == status.st_mtime_ns and time.time() - status.st_mtime < patience
 
 
-def is_open_here(file: Path) -> bool:
+def has_local_writer(file: Path) -> bool:
     """Return whether a process on this machine certainly has `file` open for writing."""
     try:
         descriptor = os.open(file, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
@@ -171,14 +171,14 @@ def _is_local(device: int) -> bool:
     return bool(kinds & _LOCAL)
 
 
-def write_whole(folder: Path, name: str, raw: bytes) -> None:
+def write_atomically(folder: Path, name: str, raw: bytes) -> None:
     """Write a file durably and atomically, replacing any file of that name."""
     descriptor, temporary = tempfile.mkstemp(_TEMPORARY_SUFFIX, _TEMPORARY_PREFIX, folder)
     try:
         with os.fdopen(descriptor, "wb") as opened:
             os.fchmod(descriptor, FILE_MODE)
             opened.write(raw)
-        put_in_place(Path(temporary), folder / name)
+        replace_durably(Path(temporary), folder / name)
     except BaseException:
         with contextlib.suppress(OSError):
             Path(temporary).unlink()
@@ -186,18 +186,18 @@ def write_whole(folder: Path, name: str, raw: bytes) -> None:
 
 
 def move(file: Path, target: Path, expected: FileIdentity) -> None:
-    """Move `file` to `target` durably. Raises StillChangingError and moves nothing if it changed."""
+    """Move `file` to `target` durably. Raises FileChangingError and moves nothing if it changed."""
     file.replace(target)
     # Looked at after the move: a look before it would leave a moment for a newer file to slip in unread.
-    if identity_of(target) != expected:
+    if stat_identity(target) != expected:
         target.replace(file)
-        raise StillChangingError(f"{file.name} was replaced by a newer file")
-    sync(target.parent)
-    sync(file.parent)
+        raise FileChangingError(f"{file.name} was replaced by a newer file")
+    sync_folder(target.parent)
+    sync_folder(file.parent)
 
 
 def remove_temporary(folder: Path) -> None:
-    """Remove what a crash during `write_whole` left in `folder`."""
+    """Remove what a crash during `write_atomically` left in `folder`."""
     for leftover in _temporary_in(folder):
         leftover.unlink(missing_ok=True)
 
@@ -207,7 +207,7 @@ def are_on_one_file_system(*folders: Path) -> bool:
     return len({folder.stat().st_dev for folder in folders}) == 1
 
 
-def marked(name: str, mark: str) -> str:
+def tag_file_name(name: str, mark: str) -> str:
     """Insert `mark` before a file name's suffix, shortening the stem to fit 255 bytes."""
     stem, suffix = Path(name).stem, Path(name).suffix
     end = os.fsencode(f".{mark}{suffix}")
@@ -216,7 +216,7 @@ def marked(name: str, mark: str) -> str:
 
 def _identity(status: os.stat_result) -> FileIdentity:
     if not stat.S_ISREG(status.st_mode):
-        raise NotRegularError("it is a link or a folder: put the file itself there")
+        raise NotRegularFileError("it is a link or a folder: put the file itself there")
     return FileIdentity(status.st_ino, status.st_size, status.st_mtime_ns)
 
 

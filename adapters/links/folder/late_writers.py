@@ -6,32 +6,32 @@ The late data is never read, so the operator is warned and can resubmit the whol
 from collections.abc import Iterator
 from pathlib import Path
 
-from adapters.links.folder.files import FileIdentity, identity_of, is_open_here
+from adapters.links.folder.files import FileIdentity, has_local_writer, stat_identity
 
 
-class LateWriters:
-    """Watches one client's archived files for late writes. All methods but `grown` block on I/O."""
+class LateWriteMonitor:
+    """Watches one client's archived files for late writes. All methods but `grown_files` block on I/O."""
 
     def __init__(self) -> None:
         self._open: dict[Path, FileIdentity] = {}
         self._grown: set[Path] = set()
 
-    def note(self, file: Path, taken: FileIdentity) -> None:
+    def watch(self, file: Path, taken: FileIdentity) -> None:
         """Start watching an archived file if it is still open for writing or has changed already."""
-        if is_open_here(file) or not _is_still(file, taken):
+        if has_local_writer(file) or not _is_still(file, taken):
             self._open[file] = taken
 
-    def look(self) -> None:
+    def poll(self) -> None:
         """Check which watched files have grown, and forget those that are closed or gone."""
         for file, taken in tuple(self._open.items()):
-            is_open = is_open_here(file)  # first, so that nothing is written between the two looks
+            is_open = has_local_writer(file)  # first, so that nothing is written between the two looks
             if not _is_still(file, taken):
                 self._grown.add(file)
             if file in self._grown or not is_open:
                 del self._open[file]
         self._grown = {file for file in self._grown if file.exists()}
 
-    def grown(self) -> Iterator[Path]:
+    def grown_files(self) -> Iterator[Path]:
         """Yield the archived files that grew after they were read."""
         yield from sorted(self._grown)
 
@@ -42,6 +42,6 @@ class LateWriters:
 def _is_still(file: Path, taken: FileIdentity) -> bool:
     """Whether a file has what was taken, or is gone."""
     try:
-        return identity_of(file) == taken
+        return stat_identity(file) == taken
     except OSError:
         return True

@@ -32,23 +32,31 @@ from typing import Final, Literal
 import structlog
 
 from adapters.client_tasks import ClientTasks
-from adapters.link import Arrival, ClientAwayError, Delivery, LargeFile, Oversized, Receive, Refusals
+from adapters.link import (
+    Arrival,
+    ClientUnreachableError,
+    Delivery,
+    LargeFile,
+    OversizedInput,
+    Receive,
+    RejectionHandler,
+)
 from adapters.links.folder.files import (
+    FileChangingError,
     FileIdentity,
-    StillChangingError,
     are_on_one_file_system,
     check_unchanged,
-    identity_of,
+    list_names,
     make_folder,
-    marked,
     move,
-    names_in,
-    open_whole,
-    read_whole,
+    open_complete,
+    read_complete,
     remove_temporary,
-    write_whole,
+    stat_identity,
+    tag_file_name,
+    write_atomically,
 )
-from adapters.links.folder.late_writers import LateWriters
+from adapters.links.folder.late_writers import LateWriteMonitor
 from adapters.links.folder.settings import FolderClient, FolderLinkSettings
 from adapters.messages import CodedText
 
@@ -74,7 +82,7 @@ _SAFE_ID: Final = re.compile(r"[A-Za-z0-9_-][A-Za-z0-9._~-]{0,199}")
 _log = structlog.get_logger(__name__)
 
 
-RefuseTooLarge = Callable[[Oversized], Awaitable[None]]
+RefuseTooLarge = Callable[[OversizedInput], Awaitable[None]]
 TakeInSections = Callable[[LargeFile], Awaitable[bool]]
 
 
@@ -87,8 +95,8 @@ class FolderLink:
 
     refuse_too_large: answers a client whose file is too large, in that client's format; once it has returned
         the answer is safe. It may be called again with the same origin.
-    take_in_sections: see Refusals.taken_in_sections. Raises ValueError where two clients have the same name
-    or the same folder in, or one has no four folders.
+    take_in_sections: see RejectionHandler.ingest_in_sections. Raises ValueError where two clients have the
+    same name or the same folder in, or one has no four folders.
     """
 
     def __init__(
@@ -110,7 +118,7 @@ class FolderLink:
         self._unwritten: dict[str, str] = {}
         """Why the last answer to a client could not be written."""
         self._tasks = ClientTasks("folder", self._serve)
-        self._tasks.begin(self._inboxes)
+        self._tasks.start(self._inboxes)
         self._receive: Receive | None = None
 
     async def run(self, receive: Receive) -> None:
@@ -141,23 +149,23 @@ class FolderLink:
         fresh = [name for name in clients if name not in self._tasks]
         kept = {name: inbox for name, inbox in self._inboxes.items() if name in self._tasks}
         self._inboxes = {**kept, **{name: self._make_inbox(self._clients[name]) for name in fresh}}
-        self._tasks.begin(fresh)
+        self._tasks.start(fresh)
 
     async def send(self, delivery: Delivery) -> None:
-        """Write one file durably. Raises ClientAwayError where the folder cannot be written now."""
+        """Write one file durably. Raises ClientUnreachableError where the folder cannot be written now."""
         client = self._clients[delivery.client]
         if not _SAFE_ID.fullmatch(delivery.id):
             raise ValueError(f"the delivery id {delivery.id!r} cannot be a file name")
         folder = client.error_folder if delivery.kind == REFUSAL else client.out_folder
         try:
-            await asyncio.to_thread(write_whole, folder, _name_of(delivery, client), delivery.raw)
+            await asyncio.to_thread(write_atomically, folder, _name_of(delivery, client), delivery.raw)
         except OSError as error:
             fault = f"cannot write to {folder} of {client.client}: {_reason(error)}"
             self._unwritten[client.client] = f"answers wait: {fault}"
-            raise ClientAwayError(fault) from error
+            raise ClientUnreachableError(fault) from error
         self._unwritten.pop(client.client, None)
 
-    def collects(self, client: str) -> float | None:
+    def collection_seconds(self, client: str) -> float | None:
         """Return the longest time that an answer waits for others; None if each is written at once."""
         settings = self._clients[client]
         return settings.answers_within_seconds if settings.answers_together else None
@@ -171,9 +179,11 @@ class FolderLink:
         return {f"client {name}": text for name, text in found.items() if text}
 
 
-def folder_link(clients: Mapping[str, FolderLinkSettings], _: Path, refusals: Refusals) -> FolderLink:
+def build_folder_link(
+    clients: Mapping[str, FolderLinkSettings], _: Path, refusals: RejectionHandler
+) -> FolderLink:
     """Build the link for all clients that exchange files. Raises ValueError if folders conflict."""
-    return FolderLink(_clients(clients), refusals.refused_unread, refusals.taken_in_sections)
+    return FolderLink(_clients(clients), refusals.reject_oversized, refusals.ingest_in_sections)
 
 
 def _clients(clients: Mapping[str, FolderLinkSettings]) -> list[FolderClient]:
@@ -217,7 +227,7 @@ class _Inbox:
         """Files that are received and could not be moved yet, and where to: not received twice in one run."""
         self._growing: dict[str, float] = {}
         """Since when files are known that somebody still writes: no trouble until that takes long."""
-        self._late = LateWriters()
+        self._late = LateWriteMonitor()
 
     async def serve(self, receive: Receive, unbroken: asyncio.Lock) -> None:
         """Take files until cancelled. unbroken: held while one is taken."""
@@ -244,12 +254,12 @@ class _Inbox:
         # Names in trouble come on top, so that a thousand of them do not hide the files behind them.
         count_max = FILES_PER_POLL_MAX + len(self._trouble.keys() | self._growing.keys())
         try:
-            found = await asyncio.to_thread(names_in, self.client.in_folder, self._is_meant, count_max)
+            found = await asyncio.to_thread(list_names, self.client.in_folder, self._is_meant, count_max)
         except OSError as error:
             self._note(_FOLDER, error)
             return []
         if self._late:
-            await asyncio.to_thread(self._late.look)
+            await asyncio.to_thread(self._late.poll)
         names, others = found
         self._note_strangers({name for name in others if not _is_hidden(name)})
         closed = await asyncio.to_thread(_closed, self.client)
@@ -281,7 +291,7 @@ class _Inbox:
                 "link_files_ignored", count=count, folder=self._shown, files=names, patterns=patterns
             )
 
-        for file in self._late.grown():
+        for file in self._late.grown_files():
             yield (
                 f"a program went on writing {_legible(file.name)} after a pause, when the node had taken it, "
                 f"and the end is not read: move it from {normpath(file.parent)} to {self._shown} when it is "
@@ -300,7 +310,7 @@ class _Inbox:
         """Whether the file was received and moved away. What `receive` raises passes."""
         file = self.client.in_folder / name
         try:
-            identity = await asyncio.to_thread(identity_of, file)
+            identity = await asyncio.to_thread(stat_identity, file)
         except FileNotFoundError:
             return False  # the client took it back
         except OSError as error:
@@ -328,11 +338,11 @@ class _Inbox:
             return None
         if raw is not None:  # what it raises is for the node
             await receive(Arrival(self.client.client, _origin(file, identity, digest), raw))
-        return self.client.archive_folder / marked(file.name, digest[:DIGEST_MARK_LENGTH])
+        return self.client.archive_folder / tag_file_name(file.name, digest[:DIGEST_MARK_LENGTH])
 
     async def _in_sections(self, file: Path, identity: FileIdentity) -> str:
         """Offer a large file a section at a time; its digest, empty where it must be read whole."""
-        with await asyncio.to_thread(open_whole, file, identity) as opened:
+        with await asyncio.to_thread(open_complete, file, identity) as opened:
             digest = (await asyncio.to_thread(hashlib.file_digest, opened, "sha256")).hexdigest()
             large = LargeFile(
                 client=self.client.client,
@@ -345,8 +355,8 @@ class _Inbox:
             return digest if await self._take_in_sections(large) else ""
 
     async def _refuse(self, name: str, identity: FileIdentity) -> Path:
-        target = self.client.error_folder / marked(name, str(identity.changed_ns))
-        oversized = Oversized(
+        target = self.client.error_folder / tag_file_name(name, str(identity.changed_ns))
+        oversized = OversizedInput(
             client=self.client.client,
             origin=f"{_legible(name)}:{identity.size}:{identity.changed_ns}",
             name=_legible(name),
@@ -368,7 +378,7 @@ class _Inbox:
 
     def _move(self, file: Path, target: Path, identity: FileIdentity) -> None:
         move(file, target, identity)
-        self._late.note(target, identity)
+        self._late.watch(target, identity)
 
     def _forget(self, name: str) -> None:
         self._taken.pop(name, None)
@@ -377,7 +387,7 @@ class _Inbox:
 
     def _note(self, name: str, error: OSError) -> Literal[False]:
         """Log what holds a file or the folder up, once for as long as it stays the same."""
-        if isinstance(error, StillChangingError):
+        if isinstance(error, FileChangingError):
             now = time.monotonic()
             if now - self._growing.setdefault(name, now) < WRITING_SECONDS_MAX:
                 return False
@@ -419,7 +429,7 @@ def _closed(client: FolderClient) -> OSError | None:
 
 
 def _read_with_digest(file: Path, identity: FileIdentity) -> tuple[bytes, str]:
-    raw = read_whole(file, identity)
+    raw = read_complete(file, identity)
     return raw, hashlib.sha256(raw).hexdigest()
 
 
@@ -434,7 +444,7 @@ def _name_of(delivery: Delivery, client: FolderClient) -> str:
     if own is None or delivery.kind == COPY:
         return f"{delivery.id}.{client.extension}"
     mark = hashlib.sha256(delivery.id.encode()).hexdigest()[:ANSWER_MARK_LENGTH]
-    return marked(f"{Path(own[1]).stem}.{client.extension}", mark)
+    return tag_file_name(f"{Path(own[1]).stem}.{client.extension}", mark)
 
 
 def _legible(name: str) -> str:

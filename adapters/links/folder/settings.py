@@ -62,7 +62,7 @@ class FolderLinkSettings(LinkSettings):
 
     @property
     @override
-    def names_nothing(self) -> str:
+    def pattern_warning(self) -> str:
         """A warning if a pattern can match no file, such as one with a folder in it; else empty."""
         for pattern in self.patterns:
             if "/" in pattern or pattern in {"", "."}:

@@ -14,7 +14,7 @@ _TOKEN_CHARACTERS_MAX = 256
 
 
 @dataclass(frozen=True, slots=True)
-class Account:
+class ApiAccount:
     """An API client and the hexadecimal SHA-256 of each of its tokens.
 
     It has several tokens during a rotation.
@@ -24,7 +24,7 @@ class Account:
     digests: tuple[str, ...]
 
 
-def new_token() -> str:
+def generate_token() -> str:
     """Generate a random API bearer token."""
     return PREFIX + secrets.token_urlsafe(32)
 
@@ -34,14 +34,14 @@ def token_digest(token: str) -> str:
     return hashlib.sha256(token.encode()).hexdigest()
 
 
-class Access:
+class TokenAuthenticator:
     """Identifies API clients by bearer token. Raises ValueError if two clients share a token."""
 
-    def __init__(self, accounts: Iterable[Account]) -> None:
+    def __init__(self, accounts: Iterable[ApiAccount]) -> None:
         self._known: list[tuple[str, str]] = []
         self.change(accounts)
 
-    def change(self, accounts: Iterable[Account]) -> set[str]:
+    def change(self, accounts: Iterable[ApiAccount]) -> set[str]:
         """Replace the accounts; return the clients that lost a token. Raises ValueError for duplicates."""
         known = [(digest, account.client) for account in accounts for digest in account.digests]
         if len({digest for digest, _ in known}) != len(known):
@@ -52,7 +52,7 @@ class Access:
         self._known = known
         return lost
 
-    def client_of(self, authorization: str) -> str | None:
+    def authenticate(self, authorization: str) -> str | None:
         """Return the client whose token is in an Authorization header; None if it is unknown.
 
         Every known token is compared, each in constant time.

@@ -1,7 +1,7 @@
 """HTTP request, response and route types for handlers, independent of the server library.
 
-A handler takes a `Call` and returns a `Reply`, or raises RefusedError, which is sent as problem details (RFC
-9457) with all errors in `problems`.
+A handler takes a `HttpRequest` and returns a `HttpResponse`, or raises HttpError, which is sent as problem
+details (RFC 9457) with all errors in `problems`.
 """
 
 import json
@@ -13,7 +13,7 @@ from typing import Literal, TypeVar
 
 from pydantic import BaseModel, ConfigDict, ValidationError
 
-from adapters.value_faults import sentence_of
+from adapters.validation_messages import describe_validation_error
 from canonical.problems import Problem, Rule, shortened
 
 JSON = "application/json"
@@ -21,9 +21,9 @@ FORM = "application/x-www-form-urlencoded"
 JSON_BODIES = (JSON, "application/octet-stream")
 PROBLEM_JSON = "application/problem+json"
 
-Asked = TypeVar("Asked", bound=BaseModel)
+RequestModel = TypeVar("RequestModel", bound=BaseModel)
 
-asking: ContextVar[str] = ContextVar("asking", default="")
+current_client: ContextVar[str] = ContextVar("asking", default="")
 """The client whose request is being handled, so that shared workers can serve clients fairly."""
 
 
@@ -44,17 +44,17 @@ class ProblemDetails(BaseModel):
 
 
 @dataclass(frozen=True, slots=True)
-class Call:
+class HttpRequest:
     """An HTTP request as a handler sees it. client: the authenticated caller; empty on open routes.
 
-    names: path parameters. asked: query parameters. accepts, key, last_event: the headers Accept,
+    names: path parameters. query: query parameters. accepts, key, last_event: the headers Accept,
     Idempotency-Key and Last-Event-ID, or empty. headers: case-insensitive. peer: the remote address. path:
     with the query string.
     """
 
     client: str
     names: Mapping[str, str] = field(default_factory=dict)
-    asked: Mapping[str, str] = field(default_factory=dict)
+    query: Mapping[str, str] = field(default_factory=dict)
     accepts: str = ""
     key: str = ""
     last_event: str = ""
@@ -65,7 +65,7 @@ class Call:
 
 
 @dataclass(frozen=True, slots=True)
-class Reply:
+class HttpResponse:
     """An HTTP response that a handler returns. events: a stream to send instead of a body.
 
     is_empty: a poll found nothing, and the client will ask again. cookies: Set-Cookie header values.
@@ -80,7 +80,7 @@ class Reply:
     cookies: tuple[str, ...] = ()
 
 
-Handler = Callable[[Call], Awaitable[Reply]]
+Handler = Callable[[HttpRequest], Awaitable[HttpResponse]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,61 +100,61 @@ class Route:
     bodies: tuple[str, ...] = JSON_BODIES
 
 
-class RefusedError(Exception):
+class HttpError(Exception):
     """An exception that rejects an HTTP request and carries the error response."""
 
-    def __init__(self, reply: Reply) -> None:
+    def __init__(self, reply: HttpResponse) -> None:
         super().__init__(f"status {reply.status}")
         self.reply = reply
 
 
-def phrase_of(status: int) -> str:
+def status_phrase(status: int) -> str:
     """Return the RFC 9110 (section 15) reason phrase; Python before 3.13 has an old one for 413."""
     large = HTTPStatus.REQUEST_ENTITY_TOO_LARGE
     return "Content Too Large" if status == large else HTTPStatus(status).phrase
 
 
-def refused(
+def http_error(
     status: int,
     detail: str,
     problems: Sequence[Problem] = (),
     *,
     headers: Mapping[str, str] | None = None,
     instance: str | None = None,
-) -> RefusedError:
+) -> HttpError:
     """Build the exception that rejects a request with RFC 9457 problem details. detail: the remedy."""
     details = ProblemDetails(
-        title=phrase_of(status),
+        title=status_phrase(status),
         status=status,
         detail=detail,
         problems=tuple(problems),
         instance=instance,
     )
     body = details.model_dump_json(exclude_none=True).encode()
-    return RefusedError(Reply(status, body, PROBLEM_JSON, headers or {}))
+    return HttpError(HttpResponse(status, body, PROBLEM_JSON, headers or {}))
 
 
-def json_reply(
+def json_response(
     value: BaseModel, status: int = HTTPStatus.OK, headers: Mapping[str, str] | None = None
-) -> Reply:
+) -> HttpResponse:
     """Build an HTTP response with a model as JSON, omitting fields that are None."""
-    return Reply(status, value.model_dump_json(exclude_none=True).encode(), JSON, headers or {})
+    return HttpResponse(status, value.model_dump_json(exclude_none=True).encode(), JSON, headers or {})
 
 
-def asked_in(call: Call, kind: type[Asked]) -> Asked:
-    """Parse a request's query parameters into a model. Raises RefusedError (400) with all errors."""
+def parse_query(call: HttpRequest, kind: type[RequestModel]) -> RequestModel:
+    """Parse a request's query parameters into a model. Raises HttpError (400) with all errors."""
     try:
-        return kind.model_validate_strings(dict(call.asked))
+        return kind.model_validate_strings(dict(call.query))
     except ValidationError as error:
-        raise refused(400, "some parameters are wrong: correct them", _problems(error)) from None
+        raise http_error(400, "some parameters are wrong: correct them", _problems(error)) from None
 
 
-def sent_in(call: Call, kind: type[Asked]) -> Asked:
-    """Parse a request's JSON body into a model. Raises RefusedError (400) with all errors."""
+def parse_body(call: HttpRequest, kind: type[RequestModel]) -> RequestModel:
+    """Parse a request's JSON body into a model. Raises HttpError (400) with all errors."""
     try:
         return kind.model_validate_json(call.body)
     except ValidationError as error:
-        raise refused(400, "some fields are wrong: correct them", _problems(error)) from None
+        raise http_error(400, "some fields are wrong: correct them", _problems(error)) from None
 
 
 def _problems(error: ValidationError) -> list[Problem]:
@@ -163,7 +163,7 @@ def _problems(error: ValidationError) -> list[Problem]:
             field=shortened(".".join(map(str, fault["loc"]))),
             value=_given(fault["input"]) if fault["loc"] and fault["type"] != "missing" else "",
             rule=_RULES.get(fault["type"], Rule.MALFORMED),
-            text=_SENTENCES.get(fault["type"]) or sentence_of(fault),
+            text=_SENTENCES.get(fault["type"]) or describe_validation_error(fault),
         )
         for fault in error.errors(include_url=False)
     ]

@@ -4,12 +4,12 @@ import asyncio
 from collections import Counter
 from collections.abc import Callable
 
-from adapters.links.http.peers import peer_of
+from adapters.links.http.peers import peer_address
 
 MakeProtocol = Callable[[], asyncio.Protocol]
 
 
-class Connections:
+class ConnectionLimiter:
     """An asyncio protocol factory that wraps the protocols of `make` to enforce connection limits.
 
     count_max: at this limit, a new connection evicts an idle one of the address with the most. So no address
@@ -20,13 +20,14 @@ class Connections:
         self._make = make
         self.count_max = count_max
         self.idle_seconds = idle_seconds
-        self.open: dict[asyncio.BaseTransport, Watched] = {}  # who has waited longest without a request first
+        # who has waited longest without a request first
+        self.open: dict[asyncio.BaseTransport, IdleTimeoutProtocol] = {}
 
     def __call__(self) -> asyncio.Protocol:
         """The protocol of a new connection."""
-        return Watched(self._make(), self)
+        return IdleTimeoutProtocol(self._make(), self)
 
-    def has_room_for(self, new: "Watched") -> bool:
+    def admit(self, new: "IdleTimeoutProtocol") -> bool:
         """Return whether a new connection may stay, evicting an idle one if necessary."""
         if len(self.open) < self.count_max:
             return True
@@ -36,15 +37,15 @@ class Connections:
         ]
         if not idle:
             return False
-        max(idle, key=lambda each: by_peer[each.peer]).cut_off()  # the first of those that have as many
+        max(idle, key=lambda each: by_peer[each.peer]).abort()  # the first of those that have as many
         return True
 
-    def begin(self, transport: asyncio.BaseTransport | None) -> None:
+    def begin_request(self, transport: asyncio.BaseTransport | None) -> None:
         """Suspend a connection's idle timeout while its request is handled."""
         if transport is not None and (found := self.open.get(transport)) is not None:
-            found.rest()
+            found.cancel_timer()
 
-    def when_lost(self, transport: asyncio.BaseTransport | None, call: Callable[[], object]) -> None:
+    def on_close(self, transport: asyncio.BaseTransport | None, call: Callable[[], object]) -> None:
         """Register a callback for when a connection closes; call it at once if it is closed already."""
         if transport is not None and (found := self.open.get(transport)) is not None:
             found.when_lost.append(call)
@@ -54,13 +55,13 @@ class Connections:
     def end(self, transport: asyncio.BaseTransport | None) -> None:
         """Restart a connection's idle timeout once its response is ready."""
         if transport is not None and (found := self.open.get(transport)) is not None:
-            found.watch()
+            found.start_timer()
 
 
-class Watched(asyncio.Protocol):
+class IdleTimeoutProtocol(asyncio.Protocol):
     """Wraps one connection's protocol to add an idle timeout. when_lost: callbacks run at close."""
 
-    def __init__(self, inner: asyncio.Protocol, connections: Connections) -> None:
+    def __init__(self, inner: asyncio.Protocol, connections: ConnectionLimiter) -> None:
         self._inner = inner
         self._connections = connections
         self._transport: asyncio.BaseTransport | None = None
@@ -73,9 +74,9 @@ class Watched(asyncio.Protocol):
         assert isinstance(transport, asyncio.Transport)
         self._inner.connection_made(transport)
         self._transport = transport
-        self.peer = peer_of(transport)
-        if self._connections.has_room_for(self):
-            self.watch()
+        self.peer = peer_address(transport)
+        if self._connections.admit(self):
+            self.start_timer()
         else:
             transport.abort()
 
@@ -97,7 +98,7 @@ class Watched(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Unregister the connection, and notify the wrapped protocol and the close callbacks."""
-        self.rest()
+        self.cancel_timer()
         if self._transport is not None:
             self._connections.open.pop(self._transport, None)
         self._inner.connection_lost(exc)
@@ -109,24 +110,24 @@ class Watched(asyncio.Protocol):
         """Whether the connection has no request in progress."""
         return self._timer is not None
 
-    def watch(self) -> None:
+    def start_timer(self) -> None:
         """Start or restart the connection's idle timeout."""
-        self.rest()
+        self.cancel_timer()
         assert self._transport is not None
         self._connections.open.pop(self._transport, None)
         self._connections.open[self._transport] = self
         loop = asyncio.get_running_loop()
-        self._timer = loop.call_later(self._connections.idle_seconds, self.cut_off)
+        self._timer = loop.call_later(self._connections.idle_seconds, self.abort)
 
-    def rest(self) -> None:
+    def cancel_timer(self) -> None:
         """Cancel the connection's idle timeout."""
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
 
-    def cut_off(self) -> None:
+    def abort(self) -> None:
         """Abort the connection and free its slot at once."""
         assert isinstance(self._transport, asyncio.Transport)
-        self.rest()
+        self.cancel_timer()
         self._connections.open.pop(self._transport, None)
         self._transport.abort()

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from adapters.links.http.call import refused
+from adapters.links.http.call import http_error
 from adapters.rate_limit import RateLimiter
 
 CALLS_PER_CLIENT_MAX = 8
@@ -37,12 +37,12 @@ class HttpLimits(BaseModel):
     taking_seconds: float = Field(default=30.0, gt=0, le=300)
 
 
-def stranger(peer: str) -> str:
+def anonymous_key(peer: str) -> str:
     """Return the rate limit key of an unauthenticated caller's address; no client has such a name."""
     return f"{_ADDRESS}{peer}"
 
 
-class RequestLimits:
+class RequestLimiter:
     """Enforces the limits on request rate, concurrency and event streams. clock: monotonic seconds.
 
     A client with no request in progress is admitted even at the total limit. So others cannot lock it out,
@@ -56,34 +56,34 @@ class RequestLimits:
         self._rates = RateLimiter(limits.burst, 1 / limits.calls_per_second, clock)
 
     @contextmanager
-    def admitted(self, client: str) -> Iterator[None]:
-        """Hold a slot for one request of a client. Raises RefusedError (429 or 503) over a limit."""
+    def request_slot(self, client: str) -> Iterator[None]:
+        """Hold a slot for one request of a client. Raises HttpError (429 or 503) over a limit."""
         self._check_rate(client)
         if self._under_way[client] >= self._limits.calls_per_client:
             text = (
                 f"you already have {self._limits.calls_per_client} open requests: wait until one is answered"
             )
-            raise refused(429, text, headers=_AGAIN)
+            raise http_error(429, text, headers=_AGAIN)
         if _is_full(self._under_way, client, self._limits.calls):
-            raise refused(503, "the server has too many open requests: try again later", headers=_AGAIN)
+            raise http_error(503, "the server has too many open requests: try again later", headers=_AGAIN)
         with _counted(self._under_way, client):
             yield
 
     @contextmanager
-    def streaming(self, client: str) -> Iterator[None]:
-        """Hold a slot for one event stream of a client. Raises RefusedError (429 or 503) over a limit."""
+    def stream_slot(self, client: str) -> Iterator[None]:
+        """Hold a slot for one event stream of a client. Raises HttpError (429 or 503) over a limit."""
         if self._streams[client] >= self._limits.streams_per_client:
             text = f"you already follow {self._limits.streams_per_client} streams of events: end one first"
-            raise refused(429, text, headers=_AGAIN)
+            raise http_error(429, text, headers=_AGAIN)
         if _is_full(self._streams, client, self._limits.streams):
-            raise refused(503, "too many clients follow events: try again later", headers=_AGAIN)
+            raise http_error(503, "too many clients follow events: try again later", headers=_AGAIN)
         with _counted(self._streams, client):
             yield
 
     def _check_rate(self, client: str) -> None:
         if wait := self._rates.wait(client):
             text = f"you send more than {self._limits.calls_per_second:g} requests a second: slow down"
-            raise refused(429, text, headers={"Retry-After": str(max(RETRY_SECONDS, round(wait)))})
+            raise http_error(429, text, headers={"Retry-After": str(max(RETRY_SECONDS, round(wait)))})
         self._rates.count(client)
 
 

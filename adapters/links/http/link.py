@@ -16,10 +16,10 @@ from typing import Protocol
 from pydantic import BaseModel, ConfigDict, Field
 
 from adapters.link import Arrival, Delivery, Receive, RefusedLogon
-from adapters.links.http.access import Access, Account
-from adapters.links.http.call import Call, Reply, Route, asked_in, json_reply, refused
+from adapters.links.http.access import ApiAccount, TokenAuthenticator
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, http_error, json_response, parse_query
 from adapters.links.http.limits import HttpLimits
-from adapters.links.http.server import HttpServer, Listening, OnError
+from adapters.links.http.server import HttpServer, ListenAddress, OnError
 from canonical.problems import Problem
 
 ANSWERS_MAX = 100
@@ -36,7 +36,7 @@ class Taken(BaseModel):
     id: str
 
 
-class AnswersAsked(BaseModel):
+class AnswersQuery(BaseModel):
     """The query of GET /v1/answers. after: the id of the last answer received, or empty.
 
     All answers up to `after` are acknowledged. limit: the page size. wait: seconds to wait if there is none.
@@ -50,14 +50,14 @@ class AnswersAsked(BaseModel):
 
 
 @dataclass(frozen=True, slots=True)
-class Closed:
+class IntakeClosure:
     """The reason why the API accepts no submissions now. text: cause and remedy. seconds: retry delay."""
 
     text: str
     seconds: int
 
 
-NO_ROOM = Closed(
+NO_ROOM = IntakeClosure(
     "the service provider has no room now: send it later, or through another service provider", 60
 )
 
@@ -66,11 +66,11 @@ class Mailbox(Protocol):
     """The node's services that the HTTP link needs: checking submissions and fetching answers."""
 
     @property
-    def closed(self) -> Closed | None:
+    def closed(self) -> IntakeClosure | None:
         """The reason why no submissions are accepted now; None if they are."""
         ...
 
-    async def digest_of(self, client: str, origin: str) -> str | None:
+    async def find_digest(self, client: str, origin: str) -> str | None:
         """Return the digest of the submission that a client sent under an origin; None if there is none."""
         ...
 
@@ -86,7 +86,7 @@ class Mailbox(Protocol):
         """Return a counter that changes whenever a client may have new answers."""
         ...
 
-    async def news(self, client: str, mark: int) -> None:
+    async def wait_for_change(self, client: str, mark: int) -> None:
         """Wait until a client's change counter differs from `mark`."""
         ...
 
@@ -95,8 +95,8 @@ class Mailbox(Protocol):
 class HttpSettings:
     """The API server's address, authentication and limits. submission_bytes_max: the largest body."""
 
-    listening: Listening
-    access: Access
+    listening: ListenAddress
+    access: TokenAuthenticator
     limits: HttpLimits
     submission_bytes_max: int
 
@@ -124,14 +124,14 @@ class HttpLink:
             settings.listening, settings.access, self.routes, settings.limits, on_error=on_error
         )
 
-    async def change(self, accounts: Iterable[Account]) -> None:
+    async def change(self, accounts: Iterable[ApiAccount]) -> None:
         """Replace the accounts and reload the certificate. Raises ValueError for duplicate tokens.
 
         The long polls and streams of clients that lost a token are ended.
         """
         await self._server.change({})
         lost = self._access.change(accounts)
-        self._server.end_streams(lost)
+        self._server.close_streams(lost)
         for poll, client in self._polls.items():
             if client in lost:
                 poll.cancel()
@@ -158,41 +158,41 @@ class HttpLink:
             for poll in self._polls:
                 poll.cancel()
 
-    async def _submit(self, call: Call) -> Reply:
+    async def _submit(self, call: HttpRequest) -> HttpResponse:
         if (closed := self._mailbox.closed) is not None:
-            raise refused(503, closed.text, headers={"Retry-After": str(closed.seconds)})
+            raise http_error(503, closed.text, headers={"Retry-After": str(closed.seconds)})
         assert self._receive is not None
         digest = hashlib.sha256(call.body).hexdigest()
         origin = f"key:{call.key}" if call.key else ""
         await self._receive(Arrival(call.client, origin, call.body))
-        if origin and await self._mailbox.digest_of(call.client, origin) != digest:
-            raise refused(
+        if origin and await self._mailbox.find_digest(call.client, origin) != digest:
+            raise http_error(
                 409, "this Idempotency-Key was already used with another body: use a new key for each body"
             )
         if problems := await self._mailbox.problems(call.client, call.body):
             text = "the submission is kept, but it was rejected: correct the problems and send it again"
-            raise refused(400, text, problems, instance=f"/v1/submissions/{digest}")
-        return json_reply(Taken(id=digest), 202, {"Location": f"/v1/submissions/{digest}"})
+            raise http_error(400, text, problems, instance=f"/v1/submissions/{digest}")
+        return json_response(Taken(id=digest), 202, {"Location": f"/v1/submissions/{digest}"})
 
-    async def _answers(self, call: Call) -> Reply:
-        asked = asked_in(call, AnswersAsked)
+    async def _answers(self, call: HttpRequest) -> HttpResponse:
+        asked = parse_query(call, AnswersQuery)
         found = await (self._awaited(call.client, asked) if asked.wait else self._page(call.client, asked))
-        return Reply(
+        return HttpResponse(
             200,
             b'{"answers":['
-            + b",".join(written(one.id, one.kind, one.raw) for one in _fitting(found))
+            + b",".join(encode_answer(one.id, one.kind, one.raw) for one in _fitting(found))
             + b"]}",
             is_empty=not found,
         )
 
-    async def _page(self, client: str, asked: AnswersAsked) -> list[Delivery]:
+    async def _page(self, client: str, asked: AnswersQuery) -> list[Delivery]:
         found = await self._mailbox.answers(client, asked.after, asked.limit)
         if found is None:
             text = "you have no answer with this id: leave `after` out to get all that are not acknowledged"
-            raise refused(404, text)
+            raise http_error(404, text)
         return found
 
-    async def _awaited(self, client: str, asked: AnswersAsked) -> list[Delivery]:
+    async def _awaited(self, client: str, asked: AnswersQuery) -> list[Delivery]:
         """Wait for answers; none where none came in time, or the node ends."""
         poll: asyncio.Task[object] = asyncio.ensure_future(self._first(client, asked))
         self._polls[poll] = client
@@ -207,15 +207,15 @@ class HttpLink:
             del self._polls[poll]
             poll.cancel()
 
-    async def _first(self, client: str, asked: AnswersAsked) -> object:
+    async def _first(self, client: str, asked: AnswersQuery) -> object:
         while True:
             mark = self._mailbox.mark(client)
             if found := await self._page(client, asked):
                 return found
-            await self._mailbox.news(client, mark)
+            await self._mailbox.wait_for_change(client, mark)
 
 
-def written(name: str, kind: str, raw: bytes) -> bytes:
+def encode_answer(name: str, kind: str, raw: bytes) -> bytes:
     """Encode one answer as a JSON object with id and kind, embedding its JSON content byte for byte."""
     return f'{{"id":{json.dumps(name)},"kind":{json.dumps(kind)},"content":'.encode() + raw + b"}"
 

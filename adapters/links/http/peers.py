@@ -6,13 +6,13 @@ from ipaddress import IPv6Address, IPv6Network, ip_address
 IPV6_PREFIX = 64  # what one connection to the Internet has: its addresses are as good as one
 
 
-def peer_of(transport: asyncio.BaseTransport | None) -> str:
+def peer_address(transport: asyncio.BaseTransport | None) -> str:
     """Return a connection's remote address, or its /64 network for IPv6; empty if it is closed."""
     found = transport.get_extra_info("peername") if transport is not None else None
-    return neighbourhood(str(found[0])) if found else ""
+    return normalize_address(str(found[0])) if found else ""
 
 
-def neighbourhood(address: str) -> str:
+def normalize_address(address: str) -> str:
     """Return the key for counting an IP address: the address itself, or its /64 network for IPv6."""
     known = ip_address(address.partition("%")[0])
     if not isinstance(known, IPv6Address) or known.is_loopback:

@@ -57,7 +57,7 @@ class RequestLog:
         finally:
             self.tell(float("inf"))
 
-    def note(self, client: str, route: str | None, status: int, *, is_empty: bool = False) -> None:
+    def record(self, client: str, route: str | None, status: int, *, is_empty: bool = False) -> None:
         """Log or count a finished request. is_empty: it returned no data, as most polls do."""
         alike = _Alike(client or None, route, int(status), is_empty)
         if (more := self._more.get(alike)) is not None:

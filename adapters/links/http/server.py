@@ -19,17 +19,26 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 from typing_extensions import override
 
-from adapters.certificate_files import fault_of_pair
-from adapters.crash_report import place_of
-from adapters.link import Changeable, RefusedLogon
-from adapters.links.http.access import Access
-from adapters.links.http.call import FORM, JSON, Call, RefusedError, Reply, Route, asking, refused
-from adapters.links.http.connection import Connections
-from adapters.links.http.limits import HttpLimits, RequestLimits, stranger
-from adapters.links.http.peers import peer_of
+from adapters.certificate_files import diagnose_key_pair
+from adapters.crash_report import error_location
+from adapters.link import Reconfigurable, RefusedLogon
+from adapters.links.http.access import TokenAuthenticator
+from adapters.links.http.call import (
+    FORM,
+    JSON,
+    HttpError,
+    HttpRequest,
+    HttpResponse,
+    Route,
+    current_client,
+    http_error,
+)
+from adapters.links.http.connection import ConnectionLimiter
+from adapters.links.http.limits import HttpLimits, RequestLimiter, anonymous_key
+from adapters.links.http.peers import peer_address
 from adapters.links.http.request_log import RequestLog
-from adapters.links.http.streams import Events, Streams
-from adapters.refused_logons import RefusedLogonError, RefusedLogons
+from adapters.links.http.streams import Events, ResponseStreams
+from adapters.rejected_logons import LogonRejectedError, RejectedLogonLog
 from adapters.settings_text import is_loopback
 
 HEAD_BYTES_MAX = 8_190  # of the request line, and of each header
@@ -47,7 +56,7 @@ log = structlog.get_logger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class Listening:
+class ListenAddress:
     """A server's host, port and TLS files. Raises ValueError for a non-loopback host without TLS."""
 
     host: str
@@ -74,34 +83,34 @@ class Listening:
             context.load_cert_chain(self.certificate_file, self.key_file, password=_no_password)
         except (OSError, ssl.SSLError) as error:
             assert self.key_file is not None, "__post_init__ has looked"
-            fault = fault_of_pair(self.certificate_file, self.key_file)
+            fault = diagnose_key_pair(self.certificate_file, self.key_file)
             text = f"{self.certificate_file} and {self.key_file} cannot be used: {error.strerror}"
             raise ValueError(fault or text) from error
         return context
 
 
-class Manners(Protocol):
+class BrowserPolicy(Protocol):
     """Hooks that adapt the HTTP server to browser users. record: the log event for their requests."""
 
     record: str
 
-    def greet(self, method: str, headers: Mapping[str, str]) -> None:
-        """Check every request before routing, even for an unknown path. Raises RefusedError."""
+    def check_request(self, method: str, headers: Mapping[str, str]) -> None:
+        """Check every request before routing, even for an unknown path. Raises HttpError."""
         ...
 
-    def name_of(self, method: str, headers: Mapping[str, str], peer: str, path: str) -> str:
-        """Return the name of the user who sent a request. Raises RefusedError."""
+    def authenticate(self, method: str, headers: Mapping[str, str], peer: str, path: str) -> str:
+        """Return the name of the user who sent a request. Raises HttpError."""
         ...
 
-    def place_of(self, headers: Mapping[str, str], peer: str) -> str:
+    def rate_limit_key(self, headers: Mapping[str, str], peer: str) -> str:
         """Return the key under which an anonymous request is limited, separately from other sources."""
         ...
 
-    def refusal(self, reply: Reply, headers: Mapping[str, str]) -> Reply:
+    def render_error(self, reply: HttpResponse, headers: Mapping[str, str]) -> HttpResponse:
         """Convert an error response to the form that is sent to the browser."""
         ...
 
-    def dressed(self, headers: Mapping[str, str]) -> Mapping[str, str]:
+    def response_headers(self, headers: Mapping[str, str]) -> Mapping[str, str]:
         """Return the headers to add to every response. headers: those of the request."""
         ...
 
@@ -109,7 +118,7 @@ class Manners(Protocol):
 OnError = Callable[[str, Exception], None]
 
 
-class HttpServer(Changeable):
+class HttpServer(Reconfigurable):
     """An HTTP server for a set of routes. manners: hooks for browser users; None for the API.
 
     on_error: raises an alarm for a bug, given the method and route of the request.
@@ -117,11 +126,11 @@ class HttpServer(Changeable):
 
     def __init__(
         self,
-        listening: Listening,
-        access: Access,
+        listening: ListenAddress,
+        access: TokenAuthenticator,
         routes: Sequence[Route],
         limits: HttpLimits,
-        manners: Manners | None = None,
+        manners: BrowserPolicy | None = None,
         *,
         on_error: OnError = lambda *_: None,
     ) -> None:
@@ -134,10 +143,10 @@ class HttpServer(Changeable):
         self._tls = listening.tls()
         named = (manners.record, "person") if manners else ()
         self._record = RequestLog(time.monotonic, *named)
-        self._refused = RefusedLogons("api_token_refused")
-        self._admission: RequestLimits | None = None
-        self._connections: Connections | None = None
-        self._streams: Streams | None = None
+        self._refused = RejectedLogonLog("api_token_refused")
+        self._admission: RequestLimiter | None = None
+        self._connections: ConnectionLimiter | None = None
+        self._streams: ResponseStreams | None = None
 
     @override
     async def prepare(self, clients: Mapping[str, Any]) -> Sequence[str]:
@@ -155,7 +164,7 @@ class HttpServer(Changeable):
         if self._tls is not None and files[0] is not None and not await self.prepare({}):
             self._tls.load_cert_chain(files[0], files[1], password=_no_password)
 
-    def end_streams(self, clients: Collection[str]) -> None:
+    def close_streams(self, clients: Collection[str]) -> None:
         """Close the event streams of these clients."""
         if self._streams is not None:
             self._streams.end(clients)
@@ -167,7 +176,7 @@ class HttpServer(Changeable):
     async def run(self) -> None:
         """Serve requests until cancelled. Raises OSError if the address cannot be bound."""
         loop = asyncio.get_running_loop()
-        self._admission = RequestLimits(self._limits, loop.time)
+        self._admission = RequestLimiter(self._limits, loop.time)
         runner = web.AppRunner(
             self._application(),
             handle_signals=False,
@@ -182,8 +191,10 @@ class HttpServer(Changeable):
         )
         await runner.setup()
         assert runner.server is not None
-        self._connections = Connections(runner.server, self._limits.connections, self._limits.head_seconds)
-        self._streams = Streams(self._connections, self._limits.taking_seconds)
+        self._connections = ConnectionLimiter(
+            runner.server, self._limits.connections, self._limits.head_seconds
+        )
+        self._streams = ResponseStreams(self._connections, self._limits.taking_seconds)
         try:
             server = await loop.create_server(
                 self._connections,
@@ -202,9 +213,9 @@ class HttpServer(Changeable):
 
     def _application(self) -> web.Application:
         largest = max((route.bytes_max for route in self._routes), default=0)
-        application = web.Application(middlewares=[self._told], client_max_size=largest or 1)
+        application = web.Application(middlewares=[self._error_middleware], client_max_size=largest or 1)
         if self._manners is not None:
-            application.on_response_prepare.append(self._dress)
+            application.on_response_prepare.append(self._add_headers)
         for route in self._routes:
             served = self._served(route)
             application.router.add_route(route.method, route.path, served)
@@ -212,62 +223,62 @@ class HttpServer(Changeable):
                 application.router.add_route("HEAD", route.path, served)
         return application
 
-    async def _dress(self, request: web.Request, response: web.StreamResponse) -> None:
+    async def _add_headers(self, request: web.Request, response: web.StreamResponse) -> None:
         assert self._manners is not None
-        response.headers.update(self._manners.dressed(request.headers))
+        response.headers.update(self._manners.response_headers(request.headers))
 
     @web.middleware
-    async def _told(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+    async def _error_middleware(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """Turn every exception into a response: rejections, the library's errors, and bugs."""
         assert self._connections is not None
-        self._connections.begin(request.transport)
-        asking.set("")
+        self._connections.begin_request(request.transport)
+        current_client.set("")
         try:
             if self._manners is not None:
-                self._manners.greet(request.method, request.headers)
+                self._manners.check_request(request.method, request.headers)
             return await handler(request)
-        except RefusedError as error:
+        except HttpError as error:
             reply = error.reply
         except web.HTTPException as error:
             headers = {"Allow": error.headers["Allow"]} if "Allow" in error.headers else {}
-            reply = refused(error.status, _library_words(error.status), headers=headers).reply
+            reply = http_error(error.status, _library_words(error.status), headers=headers).reply
         except Exception as error:  # noqa: BLE001 whatever it is, one request must not stop the node
-            log.error("a request failed", error=type(error).__name__, where=place_of(error))  # noqa: TRY400 its text may quote the request
+            log.error("a request failed", error=type(error).__name__, where=error_location(error))  # noqa: TRY400 its text may quote the request
             self._on_error(f"{request.method} {_route(request)}", error)
             text = (
                 "an error at the service provider: try again, and contact the service provider if it persists"
             )
-            reply = refused(500, text).reply
+            reply = http_error(500, text).reply
         finally:
             self._connections.end(request.transport)
-        self._record.note(asking.get(), _route(request), reply.status)
-        return _response(self._manners.refusal(reply, request.headers) if self._manners else reply)
+        self._record.record(current_client.get(), _route(request), reply.status)
+        return _response(self._manners.render_error(reply, request.headers) if self._manners else reply)
 
     def _served(self, route: Route) -> Handler:
         async def serve(request: web.Request) -> web.StreamResponse:
             assert self._admission is not None
-            peer = peer_of(request.transport)
+            peer = peer_address(request.transport)
             client = "" if route.is_open else self._client_of(request, peer)
-            asking.set(client)
+            current_client.set(client)
             who = client or self._place_of(request, peer)
-            with self._admission.admitted(who):
+            with self._admission.request_slot(who):
                 body = await self._body(request, route)
                 reply = await _in_time(route, _call(request, client, body))
-            self._record.note(client, _route(request), reply.status, is_empty=reply.is_empty)
+            self._record.record(client, _route(request), reply.status, is_empty=reply.is_empty)
             if reply.events is None or request.method == "HEAD":
                 return _response(reply)
-            with self._admission.streaming(client):
+            with self._admission.stream_slot(client):
                 return await self._sent(request, reply, reply.events, client)
 
         return serve
 
     def _place_of(self, request: web.Request, peer: str) -> str:
         if self._manners is None:
-            return stranger(peer)
-        return f"browser at {self._manners.place_of(request.headers, request.remote or '')}"
+            return anonymous_key(peer)
+        return f"browser at {self._manners.rate_limit_key(request.headers, request.remote or '')}"
 
     async def _sent(
-        self, request: web.Request, reply: Reply, events: Events, client: str
+        self, request: web.Request, reply: HttpResponse, events: Events, client: str
     ) -> web.StreamResponse:
         """A reply that goes on, once it has come to its end."""
         assert self._streams is not None
@@ -277,16 +288,16 @@ class HttpServer(Changeable):
 
     def _client_of(self, request: web.Request, peer: str) -> str:
         if self._manners is not None:
-            return self._manners.name_of(
+            return self._manners.authenticate(
                 request.method, request.headers, request.remote or "", request.path_qs
             )
         shown = request.headers.get("Authorization", "")
-        client = self._access.client_of(shown)
+        client = self._access.authenticate(shown)
         if client is None:
             reason = _UNKNOWN if shown else _NONE_SHOWN
-            self._refused.note(peer, RefusedLogonError(reason))
+            self._refused.record(peer, LogonRejectedError(reason))
             text = "the token is missing or unknown: send the header `Authorization: Bearer` with your token"
-            raise refused(401, text, headers={"WWW-Authenticate": 'Bearer realm="yakujo"'})
+            raise http_error(401, text, headers={"WWW-Authenticate": 'Bearer realm="yakujo"'})
         return client
 
     async def _body(self, request: web.Request, route: Route) -> bytes:
@@ -296,14 +307,14 @@ class HttpServer(Changeable):
         if route.bytes_max == 0:
             return b""
         if request.headers.get("Content-Encoding", "identity").lower() != "identity":
-            raise refused(415, "compressed bodies are not accepted: send the body uncompressed")
+            raise http_error(415, "compressed bodies are not accepted: send the body uncompressed")
         if request.content_type not in route.bodies:
-            raise refused(415, f"send {_NAMES[route.bodies[0]]}, with Content-Type: {route.bodies[0]}")
+            raise http_error(415, f"send {_NAMES[route.bodies[0]]}, with Content-Type: {route.bodies[0]}")
         try:
             async with asyncio.timeout(self._limits.body_seconds):
                 return await request.read()
         except TimeoutError:
-            raise refused(408, f"the body did not arrive within {self._limits.body_seconds:g} s") from None
+            raise http_error(408, f"the body did not arrive within {self._limits.body_seconds:g} s") from None
         except web.HTTPRequestEntityTooLarge:
             raise _too_large(route.bytes_max) from None
 
@@ -322,31 +333,31 @@ def _route(request: web.Request) -> str | None:
     return resource.canonical if resource is not None else None
 
 
-def _too_large(bytes_max: int) -> RefusedError:
+def _too_large(bytes_max: int) -> HttpError:
     text = (
         f"the body may have at most {bytes_max} bytes: split it"
         if bytes_max
         else "this request must have no body"
     )
-    return refused(413, text)
+    return http_error(413, text)
 
 
-def _call(request: web.Request, client: str, body: bytes) -> Call:
+def _call(request: web.Request, client: str, body: bytes) -> HttpRequest:
     asked = dict(request.query)
     if len(asked) != len(request.query):
-        raise refused(400, "a parameter occurs twice: give each one once")
+        raise http_error(400, "a parameter occurs twice: give each one once")
     if len(asked) > QUERY_FIELDS_MAX:
-        raise refused(400, f"more than {QUERY_FIELDS_MAX} parameters: leave some out")
+        raise http_error(400, f"more than {QUERY_FIELDS_MAX} parameters: leave some out")
     key = request.headers.get("Idempotency-Key", "")
     if len(key) > KEY_CHARACTERS_MAX or not key.isprintable():
-        raise refused(400, f"Idempotency-Key may have at most {KEY_CHARACTERS_MAX} characters: shorten it")
+        raise http_error(400, f"Idempotency-Key may have at most {KEY_CHARACTERS_MAX} characters: shorten it")
     last_event = request.headers.get("Last-Event-ID", "")
     if len(last_event) > EVENT_CHARACTERS_MAX or not last_event.isprintable():
-        raise refused(400, f"Last-Event-ID may have at most {EVENT_CHARACTERS_MAX} characters: correct it")
-    return Call(
+        raise http_error(400, f"Last-Event-ID may have at most {EVENT_CHARACTERS_MAX} characters: correct it")
+    return HttpRequest(
         client=client,
         names=dict(request.match_info),
-        asked=asked,
+        query=asked,
         accepts=request.headers.get("Accept", ""),
         key=key,
         last_event=last_event,
@@ -357,16 +368,16 @@ def _call(request: web.Request, client: str, body: bytes) -> Call:
     )
 
 
-async def _in_time(route: Route, call: Call) -> Reply:
+async def _in_time(route: Route, call: HttpRequest) -> HttpResponse:
     try:
         async with asyncio.timeout(route.seconds_max):
             return await route.handler(call)
     except TimeoutError:
         text = f"the request took longer than {route.seconds_max:g} s: ask for less, or try again later"
-        raise refused(503, text, headers={"Retry-After": "5"}) from None
+        raise http_error(503, text, headers={"Retry-After": "5"}) from None
 
 
-def _headers(reply: Reply) -> dict[str, str]:
+def _headers(reply: HttpResponse) -> dict[str, str]:
     return {
         "Cache-Control": "no-store",
         "X-Content-Type-Options": "nosniff",
@@ -376,7 +387,7 @@ def _headers(reply: Reply) -> dict[str, str]:
     }
 
 
-def _response(reply: Reply) -> web.Response:
+def _response(reply: HttpResponse) -> web.Response:
     response = web.Response(status=reply.status, body=reply.body, headers=_headers(reply))
     for cookie in reply.cookies:
         response.headers.add("Set-Cookie", cookie)

@@ -6,10 +6,13 @@ from pydantic import Field
 from typing_extensions import override
 
 from adapters.link import LinkSettings
-from adapters.settings_text import like
+from adapters.settings_text import pattern_validator
 
 Digest = Annotated[
-    str, like(r"[0-9a-f]{64}", "write the digest of a token, which `yakujo keys api` prints, not the token")
+    str,
+    pattern_validator(
+        r"[0-9a-f]{64}", "write the digest of a token, which `yakujo keys api` prints, not the token"
+    ),
 ]
 
 

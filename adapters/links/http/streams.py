@@ -10,7 +10,7 @@ from contextlib import aclosing, suppress
 import structlog
 from aiohttp import web
 
-from adapters.links.http.connection import Connections
+from adapters.links.http.connection import ConnectionLimiter
 
 EVENT_STREAM = "text/event-stream"
 AGAIN_MILLISECONDS = 1_000
@@ -21,7 +21,7 @@ log = structlog.get_logger(__name__)
 Events = AsyncGenerator[bytes, None]
 
 
-def event(name: str, data: bytes, number: str = "") -> bytes:
+def encode_event(name: str, data: bytes, number: str = "") -> bytes:
     """Encode one server-sent event. number: the id from which a client resumes; empty for none."""
     lines = [b"event: " + name.encode(), *(b"data: " + line for line in data.splitlines())]
     if number:
@@ -29,13 +29,13 @@ def event(name: str, data: bytes, number: str = "") -> bytes:
     return b"\n".join(lines) + b"\n\n"
 
 
-class Streams:
+class ResponseStreams:
     """Sends and tracks all streaming HTTP responses of a server.
 
     taking_seconds: how long a write may stall before the client is disconnected.
     """
 
-    def __init__(self, connections: Connections, taking_seconds: float) -> None:
+    def __init__(self, connections: ConnectionLimiter, taking_seconds: float) -> None:
         self._connections = connections
         self._taking_seconds = taking_seconds
         self._sending: dict[asyncio.Task[None], str] = {}
@@ -53,7 +53,7 @@ class Streams:
         await response.prepare(request)
         sending = asyncio.create_task(self._send(response, events), name="events")
         self._sending[sending] = client
-        self._connections.when_lost(request.transport, sending.cancel)
+        self._connections.on_close(request.transport, sending.cancel)
         try:
             await asyncio.wait({sending})
         finally:

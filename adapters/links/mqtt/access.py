@@ -7,16 +7,16 @@ from functools import partial
 from pathlib import Path
 
 from adapters.errors import YakujoError
-from adapters.secret_files import secret_text_in
-from adapters.unreadable import unreadable
+from adapters.file_errors import describe_read_error
+from adapters.secret_files import read_secret_text
 
 
-class AccessError(YakujoError):
+class MqttCertificateError(YakujoError):
     """An MQTT certificate or key cannot be used; the message names its file."""
 
 
 @dataclass(frozen=True, slots=True)
-class BrokerAccess:
+class MqttEndpoint:
     """The address, credentials and TLS context of an MQTT broker. is_new: MQTT 5 rather than 3.1.1."""
 
     host: str
@@ -27,7 +27,7 @@ class BrokerAccess:
     tls: ssl.SSLContext | None
 
 
-def own_access(port: int, certificate_file: Path | None, user: str, password: str) -> BrokerAccess:
+def embedded_endpoint(port: int, certificate_file: Path | None, user: str, password: str) -> MqttEndpoint:
     """Build the connection parameters for the node's own MQTT broker, trusting its certificate."""
     context = None
     if certificate_file:
@@ -35,7 +35,7 @@ def own_access(port: int, certificate_file: Path | None, user: str, password: st
         context.check_hostname = False  # it is for the name by which clients know this machine
         context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
         _load(certificate_file, partial(context.load_verify_locations, certificate_file))
-    return BrokerAccess("127.0.0.1", port, False, user, password, context)  # noqa: FBT003 - see `is_new`
+    return MqttEndpoint("127.0.0.1", port, False, user, password, context)  # noqa: FBT003 - see `is_new`
 
 
 def load_tls(ca_file: Path | None, certificate_file: Path | None, key_file: Path | None) -> ssl.SSLContext:
@@ -46,7 +46,7 @@ def load_tls(ca_file: Path | None, certificate_file: Path | None, key_file: Path
     else:
         context.load_default_certs()
     if certificate_file and key_file:
-        secret_text_in(key_file)  # nobody else may read it
+        read_secret_text(key_file)  # nobody else may read it
         _load(certificate_file, partial(context.load_cert_chain, certificate_file, key_file))
     return context
 
@@ -55,6 +55,6 @@ def _load(path: Path, load: Callable[[], None]) -> None:
     try:
         load()
     except ssl.SSLError as error:
-        raise AccessError(f"{path} is no certificate in PEM form, or not that of its key") from error
+        raise MqttCertificateError(f"{path} is no certificate in PEM form, or not that of its key") from error
     except OSError as error:
-        raise AccessError(unreadable(path, error)) from error
+        raise MqttCertificateError(describe_read_error(path, error)) from error

@@ -1,6 +1,6 @@
 """A connection to an MQTT broker, with the features that aiomqtt lacks.
 
-    async with BrokerConnection(access, identifier, status_topic) as connection:
+    async with MqttConnection(access, identifier, status_topic) as connection:
         async for lot in connection.lots():      what has come, in order
             connection.acknowledge(message)      when it is stored, and not before
         await connection.publish(topic, raw)     what the broker says to it
@@ -24,8 +24,8 @@ from paho.mqtt.properties import Properties
 from paho.mqtt.reasoncodes import ReasonCode
 from paho.mqtt.subscribeoptions import SubscribeOptions
 
-from adapters.links.mqtt.access import BrokerAccess
-from adapters.links.mqtt.arrivals import MqttMessage
+from adapters.links.mqtt.access import MqttEndpoint
+from adapters.links.mqtt.origins import MqttMessage
 
 UNDER_WAY_MAX: Final = 100  # messages that the broker sends ahead of our acknowledgements
 _AT_LEAST_ONCE: Final = 1
@@ -42,18 +42,18 @@ _ADVICE: Final = {
 }
 
 
-class BrokerError(Exception):
+class MqttBrokerError(Exception):
     """The MQTT broker is unreachable or rejected an operation; the message gives the reason."""
 
 
-class NobodyListensError(BrokerError):
+class NoSubscribersError(MqttBrokerError):
     """The MQTT broker dropped a published message because its topic has no subscriber."""
 
 
-class BrokerConnection:
-    """An MQTT connection with manual acknowledgement, for `async with`. Failures raise BrokerError."""
+class MqttConnection:
+    """An MQTT connection with manual acknowledgement, for `async with`. Failures raise MqttBrokerError."""
 
-    def __init__(self, access: BrokerAccess, identifier: str, status_topic: str | None) -> None:
+    def __init__(self, access: MqttEndpoint, identifier: str, status_topic: str | None) -> None:
         self._is_new = access.is_new
         self._repeated: set[int] = set()
         self._under_way: set[int] = set()  # here, and not acknowledged yet
@@ -69,7 +69,7 @@ class BrokerConnection:
         try:
             await self._client.__aenter__()
         except MqttError as error:
-            raise BrokerError(_reason(error)) from error
+            raise MqttBrokerError(_reason(error)) from error
         return self
 
     async def __aexit__(
@@ -92,22 +92,22 @@ class BrokerConnection:
             else:
                 [granted] = await self._client.subscribe(topic, _AT_LEAST_ONCE)
         except MqttError as error:
-            raise BrokerError(_reason(error)) from error
+            raise MqttBrokerError(_reason(error)) from error
         if getattr(granted, "value", granted) >= _REFUSED_FROM:
-            raise BrokerError(f"it does not let this user subscribe to {topic}")
+            raise MqttBrokerError(f"it does not let this user subscribe to {topic}")
 
-    async def lots(self) -> AsyncIterator[list[MqttMessage]]:
+    async def batches(self) -> AsyncIterator[list[MqttMessage]]:
         """Yield incoming messages in order, in batches of those that are waiting."""
         messages = self._client.messages
         try:
             async for first in messages:
-                lot = [self._heard(first)]
+                lot = [self._convert_message(first)]
                 while len(messages) and len(lot) < UNDER_WAY_MAX:
-                    lot.append(self._heard(await anext(messages)))
+                    lot.append(self._convert_message(await anext(messages)))
                 yield lot
         except MqttError as error:
             why = error.__cause__
-            raise BrokerError(_reason(why) if isinstance(why, MqttError) else "it has hung up") from error
+            raise MqttBrokerError(_reason(why) if isinstance(why, MqttError) else "it has hung up") from error
 
     def acknowledge(self, message: MqttMessage) -> None:
         """Acknowledge a message, so that the broker does not redeliver it."""
@@ -117,24 +117,24 @@ class BrokerConnection:
     async def publish(self, topic: str, raw: bytes, *, retain: bool = False, **properties: Any) -> None:
         """Publish with QoS 1 and wait for the acknowledgement. properties: sent with MQTT 5 only.
 
-        Raises NobodyListensError if the broker reports no subscriber, which MQTT 3.1.1 cannot.
+        Raises NoSubscribersError if the broker reports no subscriber, which MQTT 3.1.1 cannot.
         """
         told = _properties(PacketTypes.PUBLISH, properties) if self._is_new else None
         sent = self._paho.publish(topic, raw, _AT_LEAST_ONCE, retain, told)
         if sent.rc != MQTT_ERR_SUCCESS:
-            raise BrokerError(_reason(MqttCodeError(sent.rc)))
+            raise MqttBrokerError(_reason(MqttCodeError(sent.rc)))
         answer = self._asked[sent.mid] = asyncio.get_running_loop().create_future()
         try:
             done, _ = await asyncio.wait({answer}, timeout=_ANSWER_SECONDS)
         finally:
             del self._asked[sent.mid]
         if not done or answer.cancelled():
-            raise BrokerError("it has not said that it has the message")
+            raise MqttBrokerError("it has not said that it has the message")
         reason = answer.result()
         if reason.value == _NOBODY_LISTENS and not retain:
-            raise NobodyListensError(f"nobody has subscribed to {topic}")
+            raise NoSubscribersError(f"nobody has subscribed to {topic}")
         if reason.value >= _REFUSED_FROM:
-            raise BrokerError(f"it does not take a message to {topic}: {_advised(str(reason))}")
+            raise MqttBrokerError(f"it does not take a message to {topic}: {_advised(str(reason))}")
 
     def _arrived(self, paho: Any, data: Any, message: Any) -> None:
         """Pass a message on, but not again while it is being stored: the broker repeats it after a while."""
@@ -149,7 +149,7 @@ class BrokerConnection:
         if answer is not None and not answer.done():
             answer.set_result(reason)
 
-    def _heard(self, message: Message) -> MqttMessage:
+    def _convert_message(self, message: Message) -> MqttMessage:
         assert isinstance(message.payload, bytes), "what comes from a broker is bytes"
         return MqttMessage(
             message.payload,
@@ -162,7 +162,7 @@ class BrokerConnection:
         )
 
 
-def _client(access: BrokerAccess, identifier: str, status_topic: str | None) -> Client:
+def _client(access: MqttEndpoint, identifier: str, status_topic: str | None) -> Client:
     """One whose session the broker keeps, and whose last will is "down"."""
     is_new = access.is_new
     kept = {"SessionExpiryInterval": _SESSION_SECONDS, "ReceiveMaximum": UNDER_WAY_MAX}

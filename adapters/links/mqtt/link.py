@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING
 
 from adapters.client_tasks import ClientTasks
 from adapters.errors import YakujoError
-from adapters.link import Delivery, Receive, Refusals
-from adapters.links.mqtt.arrivals import MqttOrigins
-from adapters.links.mqtt.own_broker import OwnBroker, check_own
-from adapters.links.mqtt.settings import MqttLinkSettings, access
+from adapters.link import Delivery, Receive, RejectionHandler
+from adapters.links.mqtt.embedded_broker import EmbeddedMqttBroker, check_embedded_settings
+from adapters.links.mqtt.origins import MqttOrigins
+from adapters.links.mqtt.settings import MqttLinkSettings, load_endpoint
 
 if TYPE_CHECKING:
     from adapters.links.mqtt.session import MqttSession
@@ -30,10 +30,12 @@ class MqttLink:
     Raises ValueError if clients of the node's own broker have conflicting settings.
     """
 
-    def __init__(self, clients: Mapping[str, MqttLinkSettings], folder: Path, refusals: Refusals) -> None:
-        check_own(_own(clients))
+    def __init__(
+        self, clients: Mapping[str, MqttLinkSettings], folder: Path, refusals: RejectionHandler
+    ) -> None:
+        check_embedded_settings(_own(clients))
         self._folder, self._refusals = folder, refusals
-        self._broker = OwnBroker(folder / "broker")
+        self._broker = EmbeddedMqttBroker(folder / "broker")
         self._broker.clients = _own(clients)
         self._sessions: dict[str, MqttSession] = {}
         self._tasks = ClientTasks("mqtt", self._serve)
@@ -55,12 +57,16 @@ class MqttLink:
 
             self._folder.mkdir(parents=True, exist_ok=True)
             for name, settings in fresh.items():
-                enter = partial(self._broker.access, name) if settings.is_own else partial(access, settings)
+                enter = (
+                    partial(self._broker.endpoint_for, name)
+                    if settings.is_own
+                    else partial(load_endpoint, settings)
+                )
                 origins = MqttOrigins(self._folder / f"{name}.json")
                 self._sessions[name] = Made(name, settings, enter, origins, self._refusals)
         for name, session in self._sessions.items():
             session.closed = _closed(name, clients)
-        self._tasks.begin(fresh)
+        self._tasks.start(fresh)
 
     async def _serve(self, client: str) -> None:
         assert self._receive is not None, "it runs"
@@ -73,7 +79,7 @@ class MqttLink:
         """Check the settings of the clients that use the node's own broker; return the problems."""
         faults = list[str]()
         try:
-            check_own(own := _own(clients))
+            check_embedded_settings(own := _own(clients))
             for name, settings in own.items():
                 faults += _access_faults(name, settings)
         except ValueError as error:
@@ -94,10 +100,10 @@ class MqttLink:
         self._begin(clients)
 
     async def send(self, delivery: Delivery) -> None:
-        """Publish one delivery. Raises ClientAwayError while there is no connection."""
-        await self.send_lot([delivery], lambda: None)
+        """Publish one delivery. Raises ClientUnreachableError while there is no connection."""
+        await self.send_batch([delivery], lambda: None)
 
-    async def send_lot(self, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:
+    async def send_batch(self, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:
         """Publish a batch of deliveries to one client, in order, with one wait for all."""
         await self._sessions[lot[0].client].send(lot, taken)
 
@@ -113,7 +119,9 @@ class MqttLink:
         return found
 
 
-def mqtt_link(clients: Mapping[str, MqttLinkSettings], folder: Path, refusals: Refusals) -> MqttLink:
+def build_mqtt_link(
+    clients: Mapping[str, MqttLinkSettings], folder: Path, refusals: RejectionHandler
+) -> MqttLink:
     """Build the link for all MQTT clients."""
     return MqttLink(clients, folder, refusals)
 
@@ -121,7 +129,7 @@ def mqtt_link(clients: Mapping[str, MqttLinkSettings], folder: Path, refusals: R
 def _access_faults(name: str, own: MqttLinkSettings) -> Iterator[str]:
     """What would keep the broker from serving all: a password or certificate that cannot be read."""
     try:
-        access(own)
+        load_endpoint(own)
     except YakujoError as error:
         yield f"client {name}: {error}"
 

@@ -11,10 +11,10 @@ from typing import Any, Final
 import structlog
 
 from adapters.errors import YakujoError
-from adapters.link import Arrival, ClientAwayError, Delivery, Oversized, Receive, Refusals
-from adapters.links.mqtt.access import BrokerAccess
-from adapters.links.mqtt.arrivals import MqttMessage, MqttOrigins
-from adapters.links.mqtt.connection import BrokerConnection, BrokerError, NobodyListensError
+from adapters.link import Arrival, ClientUnreachableError, Delivery, OversizedInput, Receive, RejectionHandler
+from adapters.links.mqtt.access import MqttEndpoint
+from adapters.links.mqtt.connection import MqttBrokerError, MqttConnection, NoSubscribersError
+from adapters.links.mqtt.origins import MqttMessage, MqttOrigins
 from adapters.links.mqtt.settings import MqttLinkSettings
 
 RETRY_SECONDS: Final = 2.0
@@ -35,15 +35,15 @@ class MqttSession:
         self,
         name: str,
         settings: MqttLinkSettings,
-        access: Callable[[], BrokerAccess],
+        access: Callable[[], MqttEndpoint],
         origins: MqttOrigins,
-        refusals: Refusals,
+        refusals: RejectionHandler,
     ) -> None:
         self.fault = ""
         self.closed: AbstractSet[str] = frozenset()
         self._name, self._settings, self._access = name, settings, access
         self._origins, self._refusals = origins, refusals
-        self._connection: BrokerConnection | None = None
+        self._connection: MqttConnection | None = None
         self._sent: OrderedDict[str, None] = OrderedDict()  # ids that the broker has, the latest last
 
     @property
@@ -62,9 +62,9 @@ class MqttSession:
         while True:
             try:
                 status = self._settings.status_topic
-                async with BrokerConnection(self._access(), identifier, status) as connection:
+                async with MqttConnection(self._access(), identifier, status) as connection:
                     await self._serve(connection, receive)
-            except (BrokerError, YakujoError) as error:
+            except (MqttBrokerError, YakujoError) as error:
                 self._note(f"no connection to the MQTT broker at {self._settings.address}: {error}")
             await asyncio.sleep(RETRY_SECONDS)
 
@@ -76,7 +76,7 @@ class MqttSession:
                 raise result
             taken()
 
-    async def _serve(self, connection: BrokerConnection, receive: Receive) -> None:
+    async def _serve(self, connection: MqttConnection, receive: Receive) -> None:
         status, in_topic = self._settings.status_topic, self._settings.in_topic
         self._origins.connected()
         await connection.subscribe(in_topic)
@@ -84,17 +84,17 @@ class MqttSession:
             await connection.publish(status, b"up", retain=True)
         self._connection, self.fault = connection, ""
         try:
-            async for lot in connection.lots():
+            async for lot in connection.batches():
                 await self._take(lot, receive)
                 for message in lot:
                     connection.acknowledge(message)
         except asyncio.CancelledError:
-            self._origins.parted()
+            self._origins.on_clean_disconnect()
             raise
         finally:
             self._connection = None
             if status:  # a broker sends the last will only where nobody has said goodbye
-                with suppress(BrokerError, TimeoutError):
+                with suppress(MqttBrokerError, TimeoutError):
                     async with asyncio.timeout(_FAREWELL_SECONDS):
                         await connection.publish(status, b"down", retain=True)
 
@@ -112,25 +112,27 @@ class MqttSession:
             await receive(Arrival(self._name, origin, raw))
         else:
             topic = self._settings.in_topic
-            await self._refusals.refused_unread(Oversized(self._name, origin, topic, size, size_max, ""))
+            await self._refusals.reject_oversized(
+                OversizedInput(self._name, origin, topic, size, size_max, "")
+            )
 
     async def _send(self, delivery: Delivery) -> None:
         if delivery.id in self._sent:
             return
         connection = self._connection
         if connection is None:
-            raise ClientAwayError(self.fault or "not connected yet")
+            raise ClientUnreachableError(self.fault or "not connected yet")
         try:
             await self._publish(connection, delivery)
-        except BrokerError as error:
+        except MqttBrokerError as error:
             self._note(f"an answer waits, because the broker at {self._settings.address} says: {error}")
-            raise ClientAwayError(self.fault) from error
+            raise ClientUnreachableError(self.fault) from error
         self.fault = ""
         self._sent[delivery.id] = None
         while len(self._sent) > _SENT_KEPT:
             self._sent.popitem(last=False)
 
-    async def _publish(self, connection: BrokerConnection, delivery: Delivery) -> None:
+    async def _publish(self, connection: MqttConnection, delivery: Delivery) -> None:
         """Where its sender wants it, or else where this client hears its answers."""
         reply = self._origins.reply(delivery.answers)
         words = [("id", delivery.id), ("kind", delivery.kind)]
@@ -140,7 +142,7 @@ class MqttSession:
         if self._settings.content_type:
             properties["ContentType"] = self._settings.content_type
         if reply.topic and reply.topic not in self.closed and not set("+#\0") & set(reply.topic):
-            with suppress(NobodyListensError):  # its sender has gone: it must not be lost
+            with suppress(NoSubscribersError):  # its sender has gone: it must not be lost
                 await connection.publish(reply.topic, delivery.raw, **properties)
                 return
         await connection.publish(self._settings.out_topic, delivery.raw, **properties)

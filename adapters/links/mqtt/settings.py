@@ -9,14 +9,14 @@ from typing_extensions import override
 
 from adapters.errors import YakujoError
 from adapters.link import LinkSettings
-from adapters.links.mqtt.access import BrokerAccess, load_tls
-from adapters.secret_files import secret_text_in
-from adapters.settings_text import HOST, like
+from adapters.links.mqtt.access import MqttEndpoint, load_tls
+from adapters.secret_files import read_secret_text
+from adapters.settings_text import HOST, pattern_validator
 
 Topic = Annotated[
     str,
     Field(max_length=1_024),
-    like(r"[^+#]+", "write one whole topic, without + and #, such as yakujo/manager/in"),
+    pattern_validator(r"[^+#]+", "write one whole topic, without + and #, such as yakujo/manager/in"),
 ]
 
 
@@ -91,7 +91,7 @@ class MqttLinkSettings(LinkSettings):
 
     @property
     @override
-    def files_kept(self) -> tuple[Path, ...]:
+    def startup_files(self) -> tuple[Path, ...]:
         """The password, certificate and key files for an external broker; the node's own rereads them."""
         if self.is_own:
             return ()
@@ -100,7 +100,7 @@ class MqttLinkSettings(LinkSettings):
 
     @property
     @override
-    def listens(self) -> tuple[str, int] | None:
+    def listen_address(self) -> tuple[str, int] | None:
         """The host and port of the node's own MQTT broker; None for an external broker."""
         return None if self.host else (self.listen, self.port)
 
@@ -109,7 +109,7 @@ class MqttLinkSettings(LinkSettings):
     def caution(self) -> str:
         """A warning about an unusable secret file, or unencrypted traffic to another machine."""
         try:
-            access(self)
+            load_endpoint(self)
         except YakujoError as error:
             return str(error)
         is_open = not (self.tls or self.ca_file or self.certificate_file) and not _is_near(
@@ -119,14 +119,17 @@ class MqttLinkSettings(LinkSettings):
         return f"trades and passwords travel to {self.address} in clear: give {what}" if is_open else ""
 
 
-def access(settings: MqttLinkSettings) -> BrokerAccess:
-    """Load the password and certificates for an external broker. Raises AccessError or SecretFileError."""
-    password = secret_text_in(settings.password_file) if settings.password_file else None
+def load_endpoint(settings: MqttLinkSettings) -> MqttEndpoint:
+    """Load the password and certificates for an external broker.
+
+    Raises MqttCertificateError or SecretFileError.
+    """
+    password = read_secret_text(settings.password_file) if settings.password_file else None
     tls = None
     if settings.tls or settings.ca_file or settings.certificate_file:
         tls = load_tls(settings.ca_file, settings.certificate_file, settings.key_file)
     is_new = settings.version == "5"
-    return BrokerAccess(settings.host, settings.port, is_new, settings.user or None, password, tls)
+    return MqttEndpoint(settings.host, settings.port, is_new, settings.user or None, password, tls)
 
 
 def _is_near(host: str) -> bool:

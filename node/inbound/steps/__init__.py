@@ -1,15 +1,15 @@
 """Rewrites that interpret a client's message in the light of earlier messages.
 
-rewrites         runs all rewrites in order
-counterparty     finds the counterparty of a message that names none
-own_fund         resolves an asset manager's own name for a fund
-block_names      links blocks that both parties name alike; detects funds added to an allocation
-adding_up        sums funds that are confirmed one by one without a total
-unnoticed_block  derives the block of a broker that sends no execution notice
-consent          combines fund-by-fund consent to a change
-agreed_block     restates the block along with a consent
-in_the_way       explains why a message cannot be corrected now, and what to do first
-correction       corrections of rejected messages, or of one fund of a message
-earlier_names    keeps a replaced message's references that the counterparty still uses
-succession       cumulative execution reports, each replacing the previous one
+rewrites                  runs all rewrites in order
+counterparty              finds the counterparty of a message that names none
+own_fund                  resolves an asset manager's own name for a fund
+block_names               links blocks that both parties name alike; detects funds added to an allocation
+block_totals              sums funds that are confirmed one by one without a total
+implied_block             derives the block of a broker that sends no execution notice
+consent                   combines fund-by-fund consent to a change
+agreed_block              restates the block along with a consent
+find_correction_blocker   explains why a message cannot be corrected now, and what to do first
+correction                corrections of rejected messages, or of one fund of a message
+earlier_names             keeps a replaced message's references that the counterparty still uses
+cumulative_reports        cumulative execution reports, each replacing the previous one
 """

@@ -23,9 +23,9 @@ from canonical.message import (
 )
 from canonical.submission import Submission
 from canonical.trade import Allocation, FundFigures, Terms
-from node.history.by_reference import said_on_ledger
-from node.history.sides import called, change_asked, side, sides_of
-from node.inbound.steps.consent import confirmation_of, is_about_change, is_consent
+from node.history.by_reference import find_ledger_submissions
+from node.history.sides import find_message_records, find_pending_change, find_sides_by_reference, load_side
+from node.inbound.steps.consent import find_confirmation, is_about_change, is_consent
 
 _Responding = Affirmation | AllocationResponse | BlockResponse | ChangeResponse
 _Calculating = Confirmation | InvestorCalculation
@@ -43,17 +43,17 @@ def with_own_block(connection: sqlite3.Connection, said: Submission) -> Submissi
     if len(said.messages) > 1 or not is_consent(word) or not is_about_change(connection, word):
         return said
     between = relationship(word.broker.lei or "", word.investor.lei or "")
-    theirs = next(sides_of(connection, between, Role.BROKER, word.answers), None)
-    own = side(connection, theirs.other) if theirs is not None else None
+    theirs = next(find_sides_by_reference(connection, between, Role.BROKER, word.answers), None)
+    own = load_side(connection, theirs.other) if theirs is not None else None
     if theirs is None or own is None or block_of(theirs) is not None:
         return said
-    change = change_asked(connection, theirs, own)
+    change = find_pending_change(connection, theirs, own)
     if change is None or change.cancels:
         return said  # nothing is left of the trade
-    asking = confirmation_of(connection, word, word.answers)
+    asking = find_confirmation(connection, word, word.answers)
     quantities = {fund.account: fund.quantity for fund in asking.funds} if asking is not None else {}
     for statement in reversed(own.statements):
-        for messages in said_on_ledger(connection, statement.source.reference, said.sender, word):
+        for messages in find_ledger_submissions(connection, statement.source.reference, said.sender, word):
             for split in messages:
                 if isinstance(split, AllocationInstruction):
                     terms = _with_changes(split.terms, theirs, change) or split.terms
@@ -72,11 +72,11 @@ def with_new_terms(connection: sqlite3.Connection, said: Submission) -> Submissi
         return said
     author = Role.BROKER if said.sender == word.investor.lei else Role.INVESTOR
     between = relationship(word.broker.lei or "", word.investor.lei or "")
-    if not any(known.asks for known in called(connection, between, author, word.answers)):
+    if not any(known.asks for known in find_message_records(connection, between, author, word.answers)):
         return said
-    theirs = next(sides_of(connection, between, author, word.answers), None)
-    own = side(connection, theirs.other) if theirs is not None else None
-    change = change_asked(connection, theirs, own) if theirs is not None and own is not None else None
+    theirs = next(find_sides_by_reference(connection, between, author, word.answers), None)
+    own = load_side(connection, theirs.other) if theirs is not None else None
+    change = find_pending_change(connection, theirs, own) if theirs is not None and own is not None else None
     if theirs is None or own is None or change is None or change.cancels or change.by is not author:
         return said
     terms = _with_changes(own.terms, theirs, change)

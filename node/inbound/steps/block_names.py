@@ -10,7 +10,7 @@ from canonical.contracts.facade import Half, account_key, link_in, links_of, rel
 from canonical.identifiers import Link, LinkKind
 from canonical.message import Kind, Message, Role, whole_reference
 from canonical.submission import Submission
-from node.history.sides import called, funds_in, side, sides_linked
+from node.history.sides import find_linked_sides, find_message_records, iter_fund_lines, load_side
 
 _OF = {LinkKind.BROKER_BLOCK: Role.BROKER, LinkKind.INVESTOR_BLOCK: Role.INVESTOR}
 _OTHER = {LinkKind.BROKER_BLOCK: LinkKind.INVESTOR_BLOCK, LinkKind.INVESTOR_BLOCK: LinkKind.BROKER_BLOCK}
@@ -41,21 +41,21 @@ def _blocks_meant(connection: sqlite3.Connection, between: str, link: Link) -> I
             link = link.model_copy(update={"value": whole})
     yield link
     theirs = Link(kind=_OTHER[link.kind], value=link.value)
-    for half in halves_called(connection, between, theirs):
+    for half in find_sides_by_block(connection, between, theirs):
         yield theirs
-        paired = side(connection, half.other)
+        paired = load_side(connection, half.other)
         names = (link_in(text) for text in (links_of(paired) if paired is not None else ()))
         yield from (name for name in names if name.kind is link.kind)
 
 
 def _is_block(connection: sqlite3.Connection, between: str, name: str) -> bool:
     """Whether either side has said something of a block that it calls so."""
-    return any(halves_called(connection, between, Link(kind=kind, value=name)) for kind in _OTHER)
+    return any(find_sides_by_block(connection, between, Link(kind=kind, value=name)) for kind in _OTHER)
 
 
-def halves_called(connection: sqlite3.Connection, between: str, link: Link) -> list[Half]:
+def find_sides_by_block(connection: sqlite3.Connection, between: str, link: Link) -> list[Half]:
     """Return the trade sides with this block link that belong to the party that assigned the name."""
-    halves = sides_linked(connection, between, link.kind, link.value)
+    halves = find_linked_sides(connection, between, link.kind, link.value)
     return [half for half in halves if half.role is _OF[link.kind]]
 
 
@@ -76,7 +76,7 @@ def adds_missing_funds(connection: sqlite3.Connection, submission: Submission) -
         half
         for link in first.links
         if link.kind in _OF and submission.sender == _sender(first, _OF[link.kind])
-        for half in halves_called(connection, between, link)
+        for half in find_sides_by_block(connection, between, link)
     )
     return bool(accounts) and any(
         accounts.isdisjoint(_accounts_of_side(connection, half))
@@ -92,11 +92,13 @@ def _sender(message: Message, role: Role) -> str | None:
 def _accounts_of_side(connection: sqlite3.Connection, half: Half) -> set[str]:
     """The accounts of which a side speaks."""
     sources = (statement.source for statement in half.statements)
-    return {line.account for source in sources for line in funds_in(connection, half, source)}
+    return {line.account for source in sources for line in iter_fund_lines(connection, half, source)}
 
 
 def _has_taken_back(connection: sqlite3.Connection, between: str, half: Half) -> bool:
     said = (place.partition("/") for place in half.mentions)
     names = (name for role, _, name in said if role == half.role)
-    found = (record for name in names for record in called(connection, between, half.role, name))
+    found = (
+        record for name in names for record in find_message_records(connection, between, half.role, name)
+    )
     return any(record.source.kind is Kind.CANCELLATION for record in found)

@@ -29,15 +29,15 @@ from canonical.result import Source
 from canonical.submission import Submission
 from canonical.trade import FundFigures
 from node.clients.client import Client
-from node.clients.parsing import Ready
-from node.clients.refusals import DirectReply
-from node.history.by_reference import said_on_ledger
-from node.history.fate import Fate, consenting, funds_consented_to
-from node.history.sides import called, funds_in, sides_of
+from node.clients.direct_replies import DirectReply
+from node.clients.parsing import ParsedSubmission
+from node.history.by_reference import find_ledger_submissions
+from node.history.message_state import MessageState, build_consent_echo, find_consented_funds
+from node.history.sides import find_message_records, find_sides_by_reference, iter_fund_lines
 
 
-def consent_given(
-    connection: sqlite3.Connection, client: Client, ready: Ready, said: Submission
+def combine_consent(
+    connection: sqlite3.Connection, client: Client, ready: ParsedSubmission, said: Submission
 ) -> Submission | DirectReply | Problem:
     """Merge per-fund responses to a change into one, or return a receipt while funds are missing.
 
@@ -53,7 +53,7 @@ def consent_given(
     accounts = [word.account or funds[0] for word in taken if word.account is not None or len(funds) == 1]
     if not funds or len(accounts) < len(words) or not set(accounts) <= set(funds):
         return _of_no_such_fund(connection, taken, funds) or said
-    given = {*map(_text_of, accounts), *funds_consented_to(connection, client.name, taken[0].answers)}
+    given = {*map(_text_of, accounts), *find_consented_funds(connection, client.name, taken[0].answers)}
     changed = _changed_by(connection, taken[0]) or funds
     if missing := [fund.code for fund in funds if fund in changed and _text_of(fund) not in given]:
         return _waiting_for(missing, ready, said, funds)
@@ -85,9 +85,9 @@ def _funds_of_trade(connection: sqlite3.Connection, word: Affirmation) -> list[F
     between = relationship(word.broker.lei or "", word.investor.lei or "")
     return [
         account_of(line.account)
-        for half in sides_of(connection, between, Role.BROKER, word.answers)
+        for half in find_sides_by_reference(connection, between, Role.BROKER, word.answers)
         for statement in half.statements
-        for line in funds_in(connection, half, statement.source)
+        for line in iter_fund_lines(connection, half, statement.source)
     ]
 
 
@@ -95,7 +95,9 @@ def _text_of(fund: FundAccount) -> str:
     return fund.model_dump_json(exclude_none=True)
 
 
-def _waiting_for(missing: list[str], ready: Ready, said: Submission, funds: list[FundAccount]) -> DirectReply:
+def _waiting_for(
+    missing: list[str], ready: ParsedSubmission, said: Submission, funds: list[FundAccount]
+) -> DirectReply:
     """What a word hears that consents for some funds only.
 
     Where its format gives it no reference, it goes by the name of the fund's confirmation.
@@ -113,8 +115,8 @@ def _waiting_for(missing: list[str], ready: Ready, said: Submission, funds: list
         status=AnswerStatus.RECEIVED,
         text=shortened_text(text),
     )
-    noted = consenting(first.answers, map(_text_of, accounts))
-    return DirectReply(ready.name, {**ready.echo, **noted}, answer, Fate.RECORDED)
+    noted = build_consent_echo(first.answers, map(_text_of, accounts))
+    return DirectReply(ready.name, {**ready.echo, **noted}, answer, MessageState.RECORDED)
 
 
 def _as_one_refusal(
@@ -150,26 +152,26 @@ def is_about_change(
     """
     between = relationship(word.broker.lei or "", word.investor.lei or "")
     author = Role.INVESTOR if isinstance(word, AllocationResponse) else Role.BROKER
-    return any(known.asks for known in called(connection, between, author, word.answers))
+    return any(known.asks for known in find_message_records(connection, between, author, word.answers))
 
 
 def _funds_to_be_changed(connection: sqlite3.Connection, word: Affirmation) -> list[FundAccount]:
     """The funds of a message that asks for a change of an agreed trade; none of another message."""
     if not is_about_change(connection, word):
         return []
-    said = next(said_on_ledger(connection, word.answers, word.broker.lei or "", word), ())
+    said = next(find_ledger_submissions(connection, word.answers, word.broker.lei or "", word), ())
     taken_back = next((one for one in said if isinstance(one, Cancellation)), None)
     if taken_back is not None and taken_back.account is not None:
         return [taken_back.account]
     name = taken_back.cancels if taken_back is not None else word.answers
-    asking = confirmation_of(connection, word, name)
+    asking = find_confirmation(connection, word, name)
     return [fund.account for fund in asking.funds] if asking is not None else []
 
 
 def _changed_by(connection: sqlite3.Connection, word: Affirmation) -> list[FundAccount]:
     """The funds that have other figures than before; none where what all funds share has changed."""
-    asking = confirmation_of(connection, word, word.answers)
-    before = confirmation_of(connection, word, asking.replaces) if asking and asking.replaces else None
+    asking = find_confirmation(connection, word, word.answers)
+    before = find_confirmation(connection, word, asking.replaces) if asking and asking.replaces else None
     if asking is None or before is None or (before.terms, before.block) != (asking.terms, asking.block):
         return []
     known = [_figures(fund) for fund in before.funds]
@@ -180,9 +182,9 @@ def _figures(fund: FundFigures) -> FundFigures:
     return fund.model_copy(update={"reference": None})
 
 
-def confirmation_of(
+def find_confirmation(
     connection: sqlite3.Connection, word: Affirmation | ChangeResponse, reference: str
 ) -> Confirmation | None:
     """Return the broker's latest confirmation on the ledger with this reference, or None."""
-    said = next(said_on_ledger(connection, reference, word.broker.lei or "", word), ())
+    said = next(find_ledger_submissions(connection, reference, word.broker.lei or "", word), ())
     return next((one for one in said if isinstance(one, Confirmation) and one.reference == reference), None)

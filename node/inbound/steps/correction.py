@@ -14,23 +14,23 @@ from canonical.problems import Problem, Rule, shortened
 from canonical.submission import Submission
 from canonical.trade import Allocation, FundFigures
 from node.clients.client import Client
-from node.clients.parsing import Item, Parser, Ready, UnresolvedMessage, reference_of
-from node.clients.refusals import DirectReply
-from node.history.by_reference import said_with, waits_as
-from node.history.fate import Fate, answered_alone, answered_earlier, withdraw_consent
-from node.inbound.gathering import CancellationRequest
-from node.store import said_table
+from node.clients.direct_replies import DirectReply
+from node.clients.parsing import Item, MessageParser, ParsedSubmission, UnresolvedMessage, get_reference
+from node.history.by_reference import find_pending_messages, find_submissions
+from node.history.message_state import MessageState, find_legacy_answered, find_local_states, withdraw_consent
+from node.inbound.part_assembly import CancellationRequest
+from node.store import decrypted_table
 
 
 def without_rejected_references(
-    connection: sqlite3.Connection, client: Client, submission: Submission, parser: Parser
+    connection: sqlite3.Connection, client: Client, submission: Submission, parser: MessageParser
 ) -> Submission:
     """Clear `replaces` wherever it names a message that was rejected or only recorded."""
     named = {message.replaces for message in submission.messages if message.replaces}
     rejected = {
         reference
         for reference in named
-        if not is_known(connection, reference, submission.sender, accepted=True)
+        if not is_reference_known(connection, reference, submission.sender, accepted=True)
         and _fates(connection, client, reference, parser)
     }
     if not rejected:
@@ -42,13 +42,15 @@ def without_rejected_references(
     return submission.model_copy(update={"messages": messages})
 
 
-def is_known(connection: sqlite3.Connection, reference: str, sender: str, *, accepted: bool = False) -> bool:
+def is_reference_known(
+    connection: sqlite3.Connection, reference: str, sender: str, *, accepted: bool = False
+) -> bool:
     """Return whether a reference is on the ledger or pending. accepted: and was not rejected there."""
-    is_ordered = said_table.has_reference(connection, reference, sender, accepted=accepted)
-    return is_ordered or any(waits_as(connection, reference, sender))
+    is_ordered = decrypted_table.has_reference(connection, reference, sender, accepted=accepted)
+    return is_ordered or any(find_pending_messages(connection, reference, sender))
 
 
-def one_fund_of_block(
+def rewrite_fund_correction(
     connection: sqlite3.Connection, submission: Submission, *, each_alone: bool, is_known: bool
 ) -> Submission | Problem:
     """Rewrite a cancellation or replacement of one fund of a message for the ledger, or reject it.
@@ -62,7 +64,7 @@ def one_fund_of_block(
     if name is None or not is_single or getattr(first, "account", None) is not None:
         return submission
     whole, account = "", None
-    for messages in said_with(connection, name, submission.sender, first):
+    for messages in find_submissions(connection, name, submission.sender, first):
         is_whole = any(message.reference == name for message in messages)
         if is_whole and not (each_alone and len(_accounts(messages)) > 1):
             return submission
@@ -109,13 +111,13 @@ def _funds(messages: Iterable[Message]) -> list[Allocation | FundFigures]:
 
 
 def cancel_recorded(
-    connection: sqlite3.Connection, client: Client, asked: CancellationRequest, parser: Parser
+    connection: sqlite3.Connection, client: Client, asked: CancellationRequest, parser: MessageParser
 ) -> DirectReply | None:
     """Cancel a message that was only recorded, such as one fill of an order, and return the reply.
 
     None if there is no such message.
     """
-    if Fate.RECORDED not in _fates(connection, client, asked.cancels, parser):
+    if MessageState.RECORDED not in _fates(connection, client, asked.cancels, parser):
         return None
     withdraw_consent(connection, client.name, asked.cancels)
     text = f"{asked.cancels} is taken back: it was recorded, and nothing followed from it"
@@ -124,22 +126,26 @@ def cancel_recorded(
     return DirectReply(asked.mapping, asked.echo, answer)
 
 
-def _fates(connection: sqlite3.Connection, client: Client, reference: str, parser: Parser) -> frozenset[Fate]:
+def _fates(
+    connection: sqlite3.Connection, client: Client, reference: str, parser: MessageParser
+) -> frozenset[MessageState]:
     """What became of messages with this reference of which nothing is on the ledger."""
-    if fates := answered_alone(connection, client.name, reference):
+    if fates := find_local_states(connection, client.name, reference):
         return fates
     return frozenset(
-        item.fate if isinstance(item, DirectReply) else Fate.ANSWERED
-        for digest, raw in answered_earlier(connection, client.name, reference)
+        item.fate if isinstance(item, DirectReply) else MessageState.ANSWERED
+        for digest, raw in find_legacy_answered(connection, client.name, reference)
         for found in parser.items(client, digest, raw)
         for item in _read_alone(client, found, parser)
-        if reference_of(item) == reference
+        if get_reference(item) == reference
     )
 
 
-def _read_alone(client: Client, item: Item, parser: Parser) -> Iterable[Ready | DirectReply]:
+def _read_alone(
+    client: Client, item: Item, parser: MessageParser
+) -> Iterable[ParsedSubmission | DirectReply]:
     """What a message says by itself."""
     found: Iterable[Item] = (item,)
     if isinstance(item, UnresolvedMessage):
         found = parser.read(client, item.name, (item.decoded,), item.source, None)
-    return (one for one in found if isinstance(one, Ready | DirectReply))
+    return (one for one in found if isinstance(one, ParsedSubmission | DirectReply))

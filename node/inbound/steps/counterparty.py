@@ -9,23 +9,23 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
-from adapters.format import Decoded, Fields
+from adapters.format import Fields, NativeMessage
 from adapters.mapping.file import MappingFile
 from adapters.mapping.mapping import MEANT
-from adapters.mapping.paths import parse_path, replaced
+from adapters.mapping.paths import parse_path, replace_text
 from canonical.contracts.facade import Half, relationship
 from canonical.identifiers import SHORT_CHARACTERS
 from canonical.message import Affirmation, Confirmation, Kind, Message, Role, whole_reference
 from canonical.problems import Problem, Rule, shortened
 from canonical.submission import Submission
 from node.clients.parsing import text_at
-from node.history.by_reference import said_on_ledger, waits_as
-from node.history.short_references import meant_by
-from node.history.sides import side, sides_linked, sides_of
-from node.inbound.steps.own_fund import by_own_name, with_own_fund
+from node.history.by_reference import find_ledger_submissions, find_pending_messages
+from node.history.short_references import resolve_alias
+from node.history.sides import find_linked_sides, find_sides_by_reference, load_side
+from node.inbound.steps.own_fund import resolve_affirmed_fund, with_own_fund
 from node.network.network_file import Institution
-from node.store import said_table
-from node.store.store import each
+from node.store import decrypted_table
+from node.store.store import fetch_all
 
 _SENT_TO = "SELECT DISTINCT sender FROM reference WHERE reference = ? AND counterparty = ?"
 _SENT_BY = "SELECT DISTINCT counterparty FROM reference WHERE reference = ? AND sender = ?"
@@ -44,14 +44,14 @@ class FoundCounterparty(NamedTuple):
     """
 
     lei: str
-    decoded: Decoded
+    decoded: NativeMessage
 
 
-def counterparty_of(
+def find_counterparty(
     connection: sqlite3.Connection,
     own: Institution,
     mapping: MappingFile,
-    decoded: Decoded,
+    decoded: NativeMessage,
     partners: Iterable[str] = (),
 ) -> FoundCounterparty | None:
     """Find the counterparty from the message that `decoded` cites; None if unknown or ambiguous.
@@ -91,8 +91,8 @@ def _counterparty_by_trade(
     own: Institution,
     partners: Iterable[str],
     mapping: MappingFile,
-    decoded: Decoded,
-) -> tuple[str, Decoded] | None:
+    decoded: NativeMessage,
+) -> tuple[str, NativeMessage] | None:
     """The LEI of the other side, and the message with the reference that it lacks; None where unclear.
 
     partners: the LEIs of those that the client's institution trades with.
@@ -105,7 +105,7 @@ def _counterparty_by_trade(
         sides = (own.lei, partner) if own.role is Role.BROKER else (partner, own.lei)
         between = relationship(*sides)
         for half in _sides_named(connection, own, between, mapping, decoded):
-            pair = (half, side(connection, half.other))
+            pair = (half, load_side(connection, half.other))
             is_ours = not mapping.looks_up
             found |= {h.id: (partner, h) for h in pair if h is not None and (h.role is own.role) is is_ours}
     if len(found) != 1:
@@ -120,30 +120,34 @@ def _counterparty_by_trade(
 
 
 def _sides_named(
-    connection: sqlite3.Connection, own: Institution, between: str, mapping: MappingFile, decoded: Decoded
+    connection: sqlite3.Connection,
+    own: Institution,
+    between: str,
+    mapping: MappingFile,
+    decoded: NativeMessage,
 ) -> Iterator[Half]:
     """The halves of a relationship that a message names: by the sender's own message, else by links."""
     ours = text_at(decoded, mapping.looks_up_own) if mapping.looks_up_own else ""
     if ours:
-        for messages in said_on_ledger(connection, ours, own.lei):
+        for messages in find_ledger_submissions(connection, ours, own.lei):
             for message in messages:
-                yield from sides_of(connection, between, own.role, message.reference)
+                yield from find_sides_by_reference(connection, between, own.role, message.reference)
         return
     for at, kind in mapping.looks_up_links.items():
         if value := text_at(decoded, at):
-            yield from sides_linked(connection, between, kind, value)
+            yield from find_linked_sides(connection, between, kind, value)
 
 
 def _sent_to(connection: sqlite3.Connection, own: Institution, reference: str) -> list[str]:
     """The LEIs of those that have sent an institution something with a reference."""
-    return [lei for (lei,) in each(connection, _SENT_TO, reference, own.lei)]
+    return [lei for (lei,) in fetch_all(connection, _SENT_TO, reference, own.lei)]
 
 
 def _sent_by(connection: sqlite3.Connection, own: Institution, reference: str) -> list[str]:
     """Those to whom it has. Also by what waits: a file may take back what stands before it in that file."""
-    waiting = waits_as(connection, reference, own.lei)
+    waiting = find_pending_messages(connection, reference, own.lei)
     others = [(said.investor if own.role is Role.BROKER else said.broker).lei or "" for said in waiting]
-    return [*others, *(lei for (lei,) in each(connection, _SENT_BY, reference, own.lei))]
+    return [*others, *(lei for (lei,) in fetch_all(connection, _SENT_BY, reference, own.lei))]
 
 
 def _messages_meant(
@@ -160,13 +164,13 @@ def _messages_meant(
         if not found:
             found = {(reference, lei) for lei in whose(connection, own, name)}
     if len(reference) == SHORT_CHARACTERS:
-        found |= {(full, lei) for full, lei in each(connection, in_short, reference, own.lei)}
-    return found | set(meant_by(connection, reference, by_alias, own.lei))
+        found |= {(full, lei) for full, lei in fetch_all(connection, in_short, reference, own.lei)}
+    return found | set(resolve_alias(connection, reference, by_alias, own.lei))
 
 
-def _in_full(decoded: Decoded, at: str, full: str) -> Fields:
+def _in_full(decoded: NativeMessage, at: str, full: str) -> Fields:
     """The fields of a message with the reference that its author could not write."""
-    return replaced(decoded.fields, parse_path(at), text_at(decoded, at), full)
+    return replace_text(decoded.fields, parse_path(at), text_at(decoded, at), full)
 
 
 def with_affirmed_accounts(connection: sqlite3.Connection, submission: Submission) -> Submission:
@@ -186,13 +190,15 @@ def _with_affirmed_account(connection: sqlite3.Connection, message: Message) -> 
     if not isinstance(message, Affirmation):
         return message
     if message.account is not None:
-        return by_own_name(connection, message)
+        return resolve_affirmed_fund(connection, message)
     if (meant := _fund_called_by_broker(connection, message)) is not None:
         return meant
     whole, number = whole_reference(message.answers)
-    if number is None or any(said_table.confirmations_with(connection, message.answers, message.broker.lei)):
+    if number is None or any(
+        decrypted_table.confirmations_with(connection, message.answers, message.broker.lei)
+    ):
         return message
-    for submission in said_table.confirmations_with(connection, whole, message.broker.lei):
+    for submission in decrypted_table.confirmations_with(connection, whole, message.broker.lei):
         for said in submission.messages:
             accounts = [fund.account for fund in said.funds] if isinstance(said, Confirmation) else []
             if (
@@ -206,7 +212,7 @@ def _with_affirmed_account(connection: sqlite3.Connection, message: Message) -> 
 
 def _fund_called_by_broker(connection: sqlite3.Connection, message: Affirmation) -> Affirmation | None:
     """An affirmation of the fund that the broker calls so, as a part of a message; None if of another."""
-    for said in said_on_ledger(connection, message.answers, message.broker.lei or "", message):
+    for said in find_ledger_submissions(connection, message.answers, message.broker.lei or "", message):
         if any(one.reference == message.answers for one in said):
             return None
         for one in said:
@@ -217,7 +223,7 @@ def _fund_called_by_broker(connection: sqlite3.Connection, message: Affirmation)
     return None
 
 
-def unknown_reference(mapping: MappingFile, decoded: Decoded) -> Problem:
+def build_reference_problem(mapping: MappingFile, decoded: NativeMessage) -> Problem:
     """Build the problem for a message whose cited reference is missing, unknown or ambiguous."""
     places = [at for at in (mapping.looks_up, mapping.looks_up_own, mapping.party_of) if at]
     at = next((at for at in places if text_at(decoded, at)), places[0])
@@ -228,14 +234,14 @@ def unknown_reference(mapping: MappingFile, decoded: Decoded) -> Problem:
     return Problem(field=at, value=shortened(text_at(decoded, at)), rule=Rule.UNKNOWN_REFERENCE, text=text)
 
 
-def naming_what_is_unknown(
-    mapping: MappingFile, decoded: Decoded, own: Institution, problems: Iterable[Problem]
+def blame_unknown_reference(
+    mapping: MappingFile, decoded: NativeMessage, own: Institution, problems: Iterable[Problem]
 ) -> tuple[Problem, ...]:
     """Replace "counterparty missing" problems by one about the cited reference that was not found.
 
     A message that cites an earlier one may omit the counterparty, so the reference is what must be fixed.
     """
     other = _OTHER[own.role]
-    cause = unknown_reference(mapping, decoded)
+    cause = build_reference_problem(mapping, decoded)
     told = (cause if p.rule is Rule.REQUIRED and p.path.partition(".")[0] == other else p for p in problems)
     return tuple(dict.fromkeys(told))

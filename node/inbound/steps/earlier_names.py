@@ -7,8 +7,8 @@ from canonical.contracts.facade import OWN_BLOCK, link_text, links_of, relations
 from canonical.identifiers import LINKS_MAX, Link, LinkKind
 from canonical.message import Message, Role
 from canonical.submission import Submission
-from node.history.by_reference import said_on_ledger
-from node.history.sides import sides_linked
+from node.history.by_reference import find_ledger_submissions
+from node.history.sides import find_linked_sides
 
 
 def with_earlier_names(connection: sqlite3.Connection, submission: Submission) -> Submission:
@@ -27,7 +27,7 @@ def _named(connection: sqlite3.Connection, message: Message, sender: str) -> Mes
     given = {link_text(link.kind, link.value) for link in message.links}
     found = list[Link]()
     for name in dict.fromkeys(_names_before(connection, message, sender, OWN_BLOCK[role])):
-        for half in sides_linked(connection, between, OWN_BLOCK[role], name):
+        for half in find_linked_sides(connection, between, OWN_BLOCK[role], name):
             if half.role is not role:
                 if given.intersection(links_of(half)):
                     return message
@@ -42,5 +42,5 @@ def _names_before(
     """What the message was called that another replaces, and what that had replaced."""
     replaced = message.replaces or ""
     yield replaced
-    for before in next(said_on_ledger(connection, replaced, sender, message), ()):
+    for before in next(find_ledger_submissions(connection, replaced, sender, message), ()):
         yield from (link.value for link in before.links if link.kind is own)

@@ -9,21 +9,25 @@ import sqlite3
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
-from adapters.format import Decoded
+from adapters.format import NativeMessage
 from adapters.mapping.mapping import FUND
 from canonical.contracts.facade import Half, account_of, relationship
 from canonical.identifiers import FundAccount
 from canonical.message import Affirmation, Role, whole_reference
-from node.history.fate import senders_of
-from node.history.sides import funds_in, side, sides_of
+from node.history.message_state import find_senders
+from node.history.sides import find_sides_by_reference, iter_fund_lines, load_side
 from node.network.network_file import Institution
 
 _ALLOCATION = "IndvAllcnId"  # ISO 20022; other formats have the reference alone
 
 
 def with_own_fund(
-    connection: sqlite3.Connection, own: Institution, other: str, names: tuple[str, str], decoded: Decoded
-) -> Decoded:
+    connection: sqlite3.Connection,
+    own: Institution,
+    other: str,
+    names: tuple[str, str],
+    decoded: NativeMessage,
+) -> NativeMessage:
     """Add to a decoded message the account of the fund that it names by the sender's own reference.
 
     other: the counterparty's LEI. names: the references of the counterparty's message and the sender's own.
@@ -35,7 +39,7 @@ def with_own_fund(
     return replace(decoded, fields={**decoded.fields, FUND: fund.code}) if fund is not None else decoded
 
 
-def by_own_name(connection: sqlite3.Connection, message: Affirmation) -> Affirmation:
+def resolve_affirmed_fund(connection: sqlite3.Connection, message: Affirmation) -> Affirmation:
     """Replace the investor's own name for a fund in an affirmation by the fund's account, if known."""
     assert message.account is not None
     between = relationship(message.broker.lei or "", message.investor.lei or "")
@@ -48,7 +52,7 @@ def _fund_called(connection: sqlite3.Connection, between: str, theirs: str, name
     for half in _investor_sides(connection, between, theirs):
         for statement in half.statements:
             given = _names_given(connection, statement.source.raw)
-            for line in funds_in(connection, half, statement.source):
+            for line in iter_fund_lines(connection, half, statement.source):
                 if line.reference is not None and name in (line.reference, *given(line.reference)):
                     return account_of(line.account)
     return None
@@ -56,7 +60,7 @@ def _fund_called(connection: sqlite3.Connection, between: str, theirs: str, name
 
 def _names_given(connection: sqlite3.Connection, source: str) -> Callable[[str], Iterator[str]]:
     """What a client has called the parts of a message beside their references, by these."""
-    echoes: list[dict[str, str]] = [json.loads(echo) for _, echo in senders_of(connection, source).values()]
+    echoes: list[dict[str, str]] = [json.loads(echo) for _, echo in find_senders(connection, source).values()]
 
     def names(reference: str) -> Iterator[str]:
         for echo in echoes:
@@ -70,7 +74,7 @@ def _investor_sides(connection: sqlite3.Connection, between: str, reference: str
     """The investor's sides of the trades that a broker's message is about."""
     found: dict[str, Half] = {}
     for name in dict.fromkeys((reference, whole_reference(reference)[0])):
-        for half in sides_of(connection, between, Role.BROKER, name):
-            pair = (half, side(connection, half.other))
+        for half in find_sides_by_reference(connection, between, Role.BROKER, name):
+            pair = (half, load_side(connection, half.other))
             found |= {one.id: one for one in pair if one is not None and one.role is Role.INVESTOR}
     return list(found.values())

@@ -7,31 +7,31 @@ from typing import Final, NamedTuple, TypeAlias
 from canonical.problems import Problem
 from canonical.submission import Submission
 from node.clients.client import Client
-from node.clients.parsing import Parser, Ready
-from node.clients.refusals import DirectReply
-from node.clients.trust_bank import funds_not_held
-from node.history.short_references import with_whole_references
-from node.inbound.gathering import CancellationRequest, cancellation_in
-from node.inbound.steps.adding_up import cancelling_one_of_several
+from node.clients.direct_replies import DirectReply
+from node.clients.parsing import MessageParser, ParsedSubmission
+from node.clients.trust_bank import check_funds_held
+from node.history.short_references import expand_aliases
+from node.inbound.part_assembly import CancellationRequest, extract_cancellation
 from node.inbound.steps.agreed_block import with_new_terms, with_own_block
 from node.inbound.steps.block_names import with_block_names
-from node.inbound.steps.consent import consent_given
+from node.inbound.steps.block_totals import with_remaining_block
+from node.inbound.steps.consent import combine_consent
 from node.inbound.steps.correction import (
     cancel_recorded,
-    is_known,
-    one_fund_of_block,
+    is_reference_known,
+    rewrite_fund_correction,
     without_rejected_references,
 )
+from node.inbound.steps.correction_blockers import find_correction_blocker
 from node.inbound.steps.counterparty import with_affirmed_accounts
+from node.inbound.steps.cumulative_reports import link_earlier_report
 from node.inbound.steps.earlier_names import with_earlier_names
-from node.inbound.steps.in_the_way import in_the_way
-from node.inbound.steps.restating import restated
-from node.inbound.steps.standing_details import with_standing_details
-from node.inbound.steps.succession import replacing_earlier_report
-from node.inbound.steps.unnoticed_block import with_unnoticed_block
+from node.inbound.steps.implied_block import with_implied_block
+from node.inbound.steps.reuploads import rewrite_reupload
+from node.inbound.steps.ssi_defaults import apply_ssis
 
 
-class Sent(NamedTuple):
+class RewriteContext(NamedTuple):
     """The inputs of a rewrite step. ready: the message as parsed.
 
     take_back: cancels waiting parts. has_book: whether an institution has SSIs.
@@ -39,103 +39,99 @@ class Sent(NamedTuple):
 
     connection: sqlite3.Connection
     client: Client
-    ready: Ready
-    parser: Parser
+    ready: ParsedSubmission
+    parser: MessageParser
     take_back: Callable[[CancellationRequest], bool]
     has_book: Callable[[str], bool]
 
 
-Meant: TypeAlias = Submission | Problem | DirectReply | None
+RewriteResult: TypeAlias = Submission | Problem | DirectReply | None
 """The rewritten submission, a reason to reject it, a local reply, or None if it adds nothing."""
 
-Step: TypeAlias = Callable[[Sent, Submission], Meant]
+Step: TypeAlias = Callable[[RewriteContext, Submission], RewriteResult]
 
 
-def _names_in_full(sent: Sent, said: Submission) -> Meant:
-    return with_whole_references(sent.connection, said)
+def _names_in_full(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return expand_aliases(sent.connection, said)
 
 
-def _accounts_affirmed(sent: Sent, said: Submission) -> Meant:
+def _accounts_affirmed(sent: RewriteContext, said: Submission) -> RewriteResult:
     return with_affirmed_accounts(sent.connection, said)
 
 
-def _shared_block_names(sent: Sent, said: Submission) -> Meant:
+def _shared_block_names(sent: RewriteContext, said: Submission) -> RewriteResult:
     return with_block_names(sent.connection, said) if sent.client.format.names_blocks_alike else said
 
 
-def _only_funds_held(sent: Sent, said: Submission) -> Meant:
-    return funds_not_held(sent.connection, sent.client, said) or said
+def _only_funds_held(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return check_funds_held(sent.connection, sent.client, said) or said
 
 
-def _consenting_for_all_funds(sent: Sent, said: Submission) -> Meant:
-    return consent_given(sent.connection, sent.client, sent.ready, said)
+def _consenting_for_all_funds(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return combine_consent(sent.connection, sent.client, sent.ready, said)
 
 
-def _keeping_own_block(sent: Sent, said: Submission) -> Meant:
+def _keeping_own_block(sent: RewriteContext, said: Submission) -> RewriteResult:
     return with_own_block(sent.connection, said)
 
 
-def _taking_new_terms(sent: Sent, said: Submission) -> Meant:
+def _taking_new_terms(sent: RewriteContext, said: Submission) -> RewriteResult:
     return with_new_terms(sent.connection, said)
 
 
-def _with_nothing_in_the_way(sent: Sent, said: Submission) -> Meant:
-    return in_the_way(sent.connection, said) or said
+def _with_nothing_in_the_way(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return find_correction_blocker(sent.connection, said) or said
 
 
-def _cancelling_what_waits(sent: Sent, said: Submission) -> Meant:
+def _cancelling_what_waits(sent: RewriteContext, said: Submission) -> RewriteResult:
     """A cancellation of something that is not on the ledger: of parts that wait, or of what was recorded."""
-    asked = cancellation_in(sent.ready, sent.client.institution.role)
-    if asked is None or is_known(sent.connection, asked.cancels, said.sender):
+    asked = extract_cancellation(sent.ready, sent.client.institution.role)
+    if asked is None or is_reference_known(sent.connection, asked.cancels, said.sender):
         return said
     if sent.take_back(asked):
         return None
     return cancel_recorded(sent.connection, sent.client, asked, sent.parser) or said
 
 
-def _one_fund_of_a_block(sent: Sent, said: Submission) -> Meant:
+def _one_fund_of_a_block(sent: RewriteContext, said: Submission) -> RewriteResult:
     each_alone = sent.client.sends_funds_alone(sent.ready.name)
-    return one_fund_of_block(
+    return rewrite_fund_correction(
         sent.connection, said, each_alone=each_alone, is_known=sent.parser.all_fields_known
     )
 
 
-def _what_other_funds_come_to(sent: Sent, said: Submission) -> Meant:
+def _what_other_funds_come_to(sent: RewriteContext, said: Submission) -> RewriteResult:
     may_be_one = sent.client.may_confirm_singly or sent.client.format.names_blocks_alike
-    return cancelling_one_of_several(sent.connection, said) if may_be_one else said
+    return with_remaining_block(sent.connection, said) if may_be_one else said
 
 
-def _stating_the_block(sent: Sent, said: Submission) -> Meant:
+def _stating_the_block(sent: RewriteContext, said: Submission) -> RewriteResult:
     # Others name their orders, or belong to a notice; without any name only the quantity can pair them.
     may_lack_one = sent.client.format.names_blocks_alike or not getattr(said.messages[0], "links", ())
     is_known = sent.parser.all_fields_known and may_lack_one
-    return with_unnoticed_block(sent.connection, said) if is_known else said
+    return with_implied_block(sent.connection, said) if is_known else said
 
 
-def _correcting_what_was_rejected(sent: Sent, said: Submission) -> Meant:
+def _correcting_what_was_rejected(sent: RewriteContext, said: Submission) -> RewriteResult:
     return without_rejected_references(sent.connection, sent.client, said, sent.parser)
 
 
-def _under_earlier_names(sent: Sent, said: Submission) -> Meant:
+def _under_earlier_names(sent: RewriteContext, said: Submission) -> RewriteResult:
     return with_earlier_names(sent.connection, said)
 
 
-def _settling_by_the_book(sent: Sent, said: Submission) -> Meant:
+def _settling_by_the_book(sent: RewriteContext, said: Submission) -> RewriteResult:
     if not sent.parser.all_fields_known or not sent.has_book(said.sender):
         return said
-    return with_standing_details(sent.connection, said, sent.client.institution.role)
+    return apply_ssis(sent.connection, said, sent.client.institution.role)
 
 
-def _succeeding_earlier_reports(sent: Sent, said: Submission) -> Meant:
-    return (
-        replacing_earlier_report(sent.connection, said)
-        if sent.client.is_cumulative(sent.ready.name)
-        else said
-    )
+def _succeeding_earlier_reports(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return link_earlier_report(sent.connection, said) if sent.client.is_cumulative(sent.ready.name) else said
 
 
-def _restating_a_list(sent: Sent, said: Submission) -> Meant:
-    return restated(sent.connection, said) if sent.client.restates(sent.ready.name) else said
+def _restating_a_list(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return rewrite_reupload(sent.connection, said) if sent.client.restates(sent.ready.name) else said
 
 
 REWRITES: Final[tuple[Step, ...]] = (
@@ -159,7 +155,7 @@ REWRITES: Final[tuple[Step, ...]] = (
 )
 
 
-def meaning(sent: Sent) -> Meant:
+def apply_rewrites(sent: RewriteContext) -> RewriteResult:
     """Apply all rewrites in order, stopping at the first result that is not a submission."""
     said = sent.ready.submission
     for rewrite in REWRITES:

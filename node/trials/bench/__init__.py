@@ -1,17 +1,17 @@
 """Measures one node from raw FIX to native result, or alone its ledger, matching, diagnosis or readers.
 
-report = run_bench(BenchOptions())                  print_found(report, Console())
-report = run_beside(BesideOptions(older=1_000))     print_found(report, Console())
-report = run_ledger_bench(LedgerOptions())          print_found(report, Console())
-report = run_matching_bench(MatchingOptions())      print_found(report, Console())
-report = run_diagnosis_bench(DiagnosisOptions())    print_found(report, Console())
-report = run_fix_bench(FixOptions())                print_found(report, Console())
-report = run_swift_bench(SwiftOptions())            print_found(report, Console())
-report = run_files_bench(FilesOptions())            print_found(report, Console())
-report = run_api_bench(ApiOptions())                print_found(report, Console())
-report = run_page_bench(PageOptions())              print_found(report, Console())
-report = run_processes_bench(ProcessesOptions())    print_found(report, Console())
-report = run_soak(SoakOptions())                    print_found(report, Console())
+report = run_bench(BenchOptions())                  print_any_report(report, Console())
+report = run_beside(BesideOptions(older=1_000))     print_any_report(report, Console())
+report = run_ledger_bench(LedgerOptions())          print_any_report(report, Console())
+report = run_matching_bench(MatchingOptions())      print_any_report(report, Console())
+report = run_diagnosis_bench(DiagnosisOptions())    print_any_report(report, Console())
+report = run_fix_bench(FixBenchOptions())                print_any_report(report, Console())
+report = run_swift_bench(SwiftOptions())            print_any_report(report, Console())
+report = run_files_bench(FilesOptions())            print_any_report(report, Console())
+report = run_api_bench(ApiBenchOptions())                print_any_report(report, Console())
+report = run_page_bench(PageBenchOptions())              print_any_report(report, Console())
+report = run_processes_bench(ProcessesOptions())    print_any_report(report, Console())
+report = run_soak(SoakOptions())                    print_any_report(report, Console())
 """
 
 import asyncio
@@ -25,33 +25,33 @@ from typing import Any
 from rich.console import Console
 
 from node.base.garbage_collection import rare_collections
-from node.trials.bench.api import ApiOptions, ApiReport, measured_api, print_api_report
-from node.trials.bench.beside import BesideOptions, BesideReport, measured_beside, print_beside_report
-from node.trials.bench.diagnosis import measured_diagnosis
+from node.trials.bench.api import ApiBenchOptions, ApiBenchReport, measure_api, print_api_report
+from node.trials.bench.beside import BesideOptions, BesideReport, measure_beside, print_beside_report
+from node.trials.bench.diagnosis import measure_diagnosis
 from node.trials.bench.diagnosis_report import DiagnosisOptions, DiagnosisReport, print_diagnosis_report
-from node.trials.bench.files import FilesOptions, FilesReport, measured_files, print_files_report
-from node.trials.bench.fix import FixOptions, FixReport, measured_fix, print_fix_report
-from node.trials.bench.ledger import measured_ledger
+from node.trials.bench.end_to_end import measure_node
+from node.trials.bench.files import FilesOptions, FilesReport, measure_files, print_files_report
+from node.trials.bench.fix import FixBenchOptions, FixBenchReport, measure_fix, print_fix_report
+from node.trials.bench.ledger import measure_ledger
 from node.trials.bench.ledger_report import LedgerOptions, LedgerReport, print_ledger_report
-from node.trials.bench.matching import measured_matching
+from node.trials.bench.matching import measure_matching
 from node.trials.bench.matching_report import MatchingOptions, MatchingReport, print_matching_report
-from node.trials.bench.measuring import measured
-from node.trials.bench.page import PageOptions, PageReport, measured_page, print_page_report
+from node.trials.bench.page import PageBenchOptions, PageBenchReport, measure_page, print_page_report
 from node.trials.bench.processes import (
     ProcessesOptions,
     ProcessesReport,
-    measured_processes,
+    measure_processes,
     print_processes_report,
 )
 from node.trials.bench.report import BenchFigures, BenchOptions, BenchReport, print_report
-from node.trials.bench.soak import measured_soak
+from node.trials.bench.soak import measure_soak
 from node.trials.bench.soak_report import SoakOptions, SoakReport, print_soak_report
-from node.trials.bench.swift import SwiftOptions, SwiftReport, measured_swift, print_swift_report
+from node.trials.bench.swift import SwiftOptions, SwiftReport, measure_swift, print_swift_report
 from node.trials.demo import DemoError, quiet_logs
 
 __all__ = [
-    "ApiOptions",
-    "ApiReport",
+    "ApiBenchOptions",
+    "ApiBenchReport",
     "BenchOptions",
     "BenchReport",
     "BesideOptions",
@@ -61,21 +61,21 @@ __all__ = [
     "DiagnosisReport",
     "FilesOptions",
     "FilesReport",
-    "FixOptions",
-    "FixReport",
+    "FixBenchOptions",
+    "FixBenchReport",
     "LedgerOptions",
     "LedgerReport",
     "MatchingOptions",
     "MatchingReport",
-    "PageOptions",
-    "PageReport",
+    "PageBenchOptions",
+    "PageBenchReport",
     "ProcessesOptions",
     "ProcessesReport",
     "SoakOptions",
     "SoakReport",
     "SwiftOptions",
     "SwiftReport",
-    "print_found",
+    "print_any_report",
     "run_api_bench",
     "run_bench",
     "run_beside",
@@ -98,7 +98,7 @@ def run_bench(options: BenchOptions, progress: Progress = lambda _: None) -> Ben
     began = time.perf_counter()
     with ExitStack() as stack:
         folder = _prepared(stack, options.folder)
-        figures = asyncio.run(measured(folder, options, progress))
+        figures = asyncio.run(measure_node(folder, options, progress))
     return BenchReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
 
 
@@ -106,7 +106,7 @@ def run_beside(options: BesideOptions, progress: Progress = lambda _: None) -> B
     """Benchmark two nodes alternately; a minute by default. Raises DemoError if one exits."""
     began = time.perf_counter()
     with ExitStack() as stack:
-        figures = measured_beside(_prepared(stack, options.folder), options, progress)
+        figures = measure_beside(_prepared(stack, options.folder), options, progress)
     return BesideReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
 
 
@@ -115,30 +115,30 @@ def run_ledger_bench(options: LedgerOptions, progress: Progress = lambda _: None
     began = time.perf_counter()
     with ExitStack() as stack:
         folder = _prepared(stack, options.folder)
-        figures = asyncio.run(measured_ledger(folder, options, progress))
+        figures = asyncio.run(measure_ledger(folder, options, progress))
     return LedgerReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
 
 
 def run_diagnosis_bench(options: DiagnosisOptions, progress: Progress = lambda _: None) -> DiagnosisReport:
     """Benchmark the diagnosis of mismatches; a few minutes by default. progress: gets status lines."""
     began = time.perf_counter()
-    figures = measured_diagnosis(options, progress)
+    figures = measure_diagnosis(options, progress)
     return DiagnosisReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
 
 
-def run_fix_bench(options: FixOptions, progress: Progress = lambda _: None) -> FixReport:
+def run_fix_bench(options: FixBenchOptions, progress: Progress = lambda _: None) -> FixBenchReport:
     """Benchmark the parsing of FIX messages; a few seconds. progress: gets status lines."""
     began = time.perf_counter()
     with rare_collections():
-        figures = measured_fix(options, progress)
-    return FixReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
+        figures = measure_fix(options, progress)
+    return FixBenchReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
 
 
 def run_swift_bench(options: SwiftOptions, progress: Progress = lambda _: None) -> SwiftReport:
     """Benchmark the parsing of ISO 20022 and SWIFT MT; a few seconds. progress: gets status lines."""
     began = time.perf_counter()
     with rare_collections():
-        figures = measured_swift(options, progress)
+        figures = measure_swift(options, progress)
     return SwiftReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
 
 
@@ -146,31 +146,31 @@ def run_files_bench(options: FilesOptions, progress: Progress = lambda _: None) 
     """Measure the reading of large files; a quarter of an hour with the usual options."""
     began = time.perf_counter()
     with ExitStack() as stack:
-        figures = measured_files(_prepared(stack, options.folder), options, progress)
+        figures = measure_files(_prepared(stack, options.folder), options, progress)
     return FilesReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
 
 
-def run_api_bench(options: ApiOptions, progress: Progress = lambda _: None) -> ApiReport:
+def run_api_bench(options: ApiBenchOptions, progress: Progress = lambda _: None) -> ApiBenchReport:
     """Measure how much one busy API client slows down another; a few minutes by default."""
     began = time.perf_counter()
     with ExitStack() as stack:
-        figures = asyncio.run(measured_api(_prepared(stack, options.folder), options, progress))
-    return ApiReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
+        figures = asyncio.run(measure_api(_prepared(stack, options.folder), options, progress))
+    return ApiBenchReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
 
 
-def run_page_bench(options: PageOptions, progress: Progress = lambda _: None) -> PageReport:
+def run_page_bench(options: PageBenchOptions, progress: Progress = lambda _: None) -> PageBenchReport:
     """Measure the cost and latency of the web page and its trade index; a few minutes by default."""
     began = time.perf_counter()
     with ExitStack() as stack:
-        figures = asyncio.run(measured_page(_prepared(stack, options.folder), options, progress))
-    return PageReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
+        figures = asyncio.run(measure_page(_prepared(stack, options.folder), options, progress))
+    return PageBenchReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
 
 
 def run_processes_bench(options: ProcessesOptions, progress: Progress = lambda _: None) -> ProcessesReport:
     """Benchmark nodes with one or more processes; a few minutes. Raises DemoError if one exits."""
     began = time.perf_counter()
     with ExitStack() as stack:
-        figures = measured_processes(_prepared(stack, options.folder), options, progress)
+        figures = measure_processes(_prepared(stack, options.folder), options, progress)
     return ProcessesReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
 
 
@@ -179,7 +179,7 @@ def run_soak(options: SoakOptions, progress: Progress = lambda _: None) -> SoakR
     began = time.perf_counter()
     with tempfile.TemporaryDirectory(prefix="yakujo-soak-", dir=options.folder) as folder, quiet_logs():
         try:
-            figures = asyncio.run(measured_soak(Path(folder), options, progress))
+            figures = asyncio.run(measure_soak(Path(folder), options, progress))
         except asyncio.CancelledError:
             raise DemoError("ended by a signal; nothing of it runs any more") from None
     return SoakReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
@@ -189,25 +189,25 @@ def run_matching_bench(options: MatchingOptions, progress: Progress = lambda _: 
     """Benchmark matching alone; a few minutes by default. progress: gets status lines."""
     began = time.perf_counter()
     with ExitStack() as stack:
-        figures = measured_matching(_prepared(stack, options.folder), options, progress)
+        figures = measure_matching(_prepared(stack, options.folder), options, progress)
     return MatchingReport.model_validate({**figures, "seconds": round(time.perf_counter() - began, 1)})
 
 
-def print_found(report: BenchFigures, console: Console) -> None:
+def print_any_report(report: BenchFigures, console: Console) -> None:
     """Print the report of any benchmark as tables."""
     _PRINTED[type(report)](report, console)
 
 
 _PRINTED: dict[type[BenchFigures], Callable[[Any, Console], None]] = {
-    ApiReport: print_api_report,
+    ApiBenchReport: print_api_report,
     BenchReport: print_report,
     BesideReport: print_beside_report,
     DiagnosisReport: print_diagnosis_report,
     FilesReport: print_files_report,
-    FixReport: print_fix_report,
+    FixBenchReport: print_fix_report,
     LedgerReport: print_ledger_report,
     MatchingReport: print_matching_report,
-    PageReport: print_page_report,
+    PageBenchReport: print_page_report,
     ProcessesReport: print_processes_report,
     SoakReport: print_soak_report,
     SwiftReport: print_swift_report,

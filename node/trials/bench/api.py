@@ -21,16 +21,16 @@ from typing import Annotated, Any
 from pydantic import Field
 from rich.console import Console
 
-from adapters.links.http.access import new_token, token_digest
+from adapters.links.http.access import generate_token, token_digest
 from adapters.links.http.limits import CALLS_PER_CLIENT_MAX
 from adapters.links.http.settings import HttpLinkSettings
 from node.setup.settings import ApiSettings, ClientSettings, NodeSettings
-from node.store.store import Store, each
+from node.store.store import Store, fetch_all
 from node.trials.bench.pipeline import pass_through, running
-from node.trials.bench.report import BenchFigures, figure, table
+from node.trials.bench.report import BenchFigures, build_table, format_figure
 from node.trials.bench.scene import BenchNetwork, Messages, make_scene, settings_of
 from node.trials.bench.servers import ledger_and_store, servers
-from node.trials.ports import ports_in_a_row
+from node.trials.ports import claim_ports
 
 TRADES, QUICK_TRADES = 200, 10
 REQUESTS, QUICK_REQUESTS = 50, 3
@@ -39,7 +39,7 @@ SLOW_PATH = "/v1/statistics"
 RATIO_MAX = 2
 
 
-class ApiOptions(BenchFigures):
+class ApiBenchOptions(BenchFigures):
     """Options of the API benchmark. runs: rounds, each with and without the slow client.
 
     quick: a smoke test. folder: for temporary files; None for the system's temporary folder.
@@ -61,7 +61,7 @@ class PathFigures(BenchFigures):
     highest_ratio: float
 
 
-class ApiReport(BenchFigures):
+class ApiBenchReport(BenchFigures):
     """The API benchmark's report. slow_answers: the slow client's responses, with their median time."""
 
     measured: str
@@ -94,7 +94,9 @@ class _Client:
         return http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
 
 
-async def measured_api(folder: Path, options: ApiOptions, progress: Callable[[str], None]) -> dict[str, Any]:
+async def measure_api(
+    folder: Path, options: ApiBenchOptions, progress: Callable[[str], None]
+) -> dict[str, Any]:
     """Run the API benchmark, and return its report's fields except the total duration."""
     trades, requests, runs = (
         (QUICK_TRADES, QUICK_REQUESTS, 1) if options.quick else (TRADES, REQUESTS, options.runs)
@@ -107,7 +109,7 @@ async def measured_api(folder: Path, options: ApiOptions, progress: Callable[[st
         with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as process:
 
             async def asked(path: str) -> float:
-                took = await asyncio.wrap_future(process.submit(_ask, quick, path, requests))
+                took = await asyncio.wrap_future(process.submit(_time_requests, quick, path, requests))
                 return median(took)
 
             await asked(paths[0])  # the process has begun
@@ -115,7 +117,7 @@ async def measured_api(folder: Path, options: ApiOptions, progress: Callable[[st
                 progress(f"round {number + 1} of {runs}")
                 for path in paths:
                     alone = await asked(path)
-                    async with _asking_slowly(slow, waits):
+                    async with _run_slow_client(slow, waits):
                         found[path].append((alone, await asked(path)))
     return {
         "measured": f"a client that sends one request after the other to a node, alone and beside a client"
@@ -128,17 +130,17 @@ async def measured_api(folder: Path, options: ApiOptions, progress: Callable[[st
     }
 
 
-def print_api_report(report: ApiReport, console: Console) -> None:
+def print_api_report(report: ApiBenchReport, console: Console) -> None:
     """Print the API benchmark's report, one row for each path."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     title = f"Median of {report.runs} rounds, {report.trades} trades; the ratio is to be at most {RATIO_MAX}"
-    found = table(title, "path", "alone, ms", "beside the other, ms", "ratio", "range")
+    found = build_table(title, "path", "alone, ms", "beside the other, ms", "ratio", "range")
     for row in report.paths:
-        times = figure(row.alone_milliseconds), figure(row.beside_milliseconds)
-        spread = f"{figure(row.lowest_ratio)} to {figure(row.highest_ratio)}"
-        found.add_row(row.path, *times, figure(row.beside_to_alone_ratio), spread)
+        times = format_figure(row.alone_milliseconds), format_figure(row.beside_milliseconds)
+        spread = f"{format_figure(row.lowest_ratio)} to {format_figure(row.highest_ratio)}"
+        found.add_row(row.path, *times, format_figure(row.beside_to_alone_ratio), spread)
     console.print(found)
-    slow = f"{report.slow_answers} answers, {figure(report.slow_answer_seconds)} s each"
+    slow = f"{report.slow_answers} answers, {format_figure(report.slow_answer_seconds)} s each"
     console.print(f"the other client: {slow}", soft_wrap=True)
     console.print(f"{report.seconds:.0f} seconds in all", soft_wrap=True)
 
@@ -158,8 +160,8 @@ def _figures(path: str, times: list[tuple[float, float]]) -> PathFigures:
 @asynccontextmanager
 async def _node(folder: Path, trades: int) -> AsyncIterator[tuple[_Client, _Client, str]]:
     """A node that has confirmed so many trades; two clients of it, and a trade of both."""
-    scene, (port,) = make_scene(folder, 1), ports_in_a_row(1)
-    clients = [_Client(port, new_token()) for _ in scene.clients]
+    scene, (port,) = make_scene(folder, 1), claim_ports(1)
+    clients = [_Client(port, generate_token()) for _ in scene.clients]
     async with AsyncExitStack() as stack:
         server = await stack.enter_async_context(servers(folder, 1))
         ledger, store = await stack.enter_async_context(ledger_and_store(folder, server, 1))
@@ -188,10 +190,10 @@ def _settings(scene: BenchNetwork, folder: Path, clients: list[_Client]) -> Node
 
 def _trade(store: Store) -> str:
     query = "SELECT trade FROM outcome WHERE trade IS NOT NULL LIMIT 1"
-    return str(store.read(lambda connection: each(connection, query))[0][0])
+    return str(store.read(lambda connection: fetch_all(connection, query))[0][0])
 
 
-def _ask(client: _Client, path: str, requests: int) -> list[float]:
+def _time_requests(client: _Client, path: str, requests: int) -> list[float]:
     """Send `requests` requests and return the seconds of each."""
     connection, took = client.connection(), []
     for _ in range(requests):
@@ -202,7 +204,7 @@ def _ask(client: _Client, path: str, requests: int) -> list[float]:
 
 
 @asynccontextmanager
-async def _asking_slowly(client: _Client, waits: list[float]) -> AsyncIterator[None]:
+async def _run_slow_client(client: _Client, waits: list[float]) -> AsyncIterator[None]:
     """Run the slow client within the context, and add its response times to `waits`."""
     context = multiprocessing.get_context("spawn")
     is_over, has_begun, told = context.Event(), context.Event(), context.SimpleQueue()

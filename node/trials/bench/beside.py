@@ -6,24 +6,24 @@ from typing import Annotated
 from pydantic import Field
 from rich.console import Console
 
-from node.trials.bench.report import ALL, FUNDS_MAX, BenchFigures, figure, table
+from node.trials.bench.report import ALL, FUNDS_MAX, BenchFigures, build_table, format_figure
 from node.trials.bench.scene import FUNDS
 from node.trials.bench.sides import (
     INVESTORS,
     PROCESSES_MAX,
     QUICK_MESSAGES,
+    BenchNodeSpec,
     Found,
     Progress,
     RatioFigures,
-    Side,
     SideFigures,
-    all_processes,
-    busiest_process,
-    in_order,
+    busiest_cpu_seconds,
     messages_per_second,
-    nodes_of,
-    ratio_of,
+    run_round,
     side_figures,
+    start_nodes,
+    summarize_ratios,
+    total_cpu_seconds,
 )
 from node.trials.demo import DemoError
 
@@ -62,16 +62,16 @@ class BesideReport(BenchFigures):
     seconds: float
 
 
-def measured_beside(folder: Path, options: BesideOptions, progress: Progress) -> Found:
+def measure_beside(folder: Path, options: BesideOptions, progress: Progress) -> Found:
     """Benchmark two nodes alternately, and return the report's fields except the total duration."""
     count = QUICK_MESSAGES if options.quick else options.messages
     rounds = 1 if options.quick else options.runs
     sides = _sides(options)
     turns = []
-    with nodes_of(folder, sides, options.funds, progress, quick=options.quick) as nodes:
+    with start_nodes(folder, sides, options.funds, progress, quick=options.quick) as nodes:
         for number in range(rounds):
             progress(f"round {number + 1} of {rounds}: {count} messages each")
-            own, other = in_order(nodes, number, str(count))
+            own, other = run_round(nodes, number, str(count))
             turns.append((own, other))
     many = f"; {INVESTORS} investors, or one in an earlier release" if options.processes else ""
     return {
@@ -83,20 +83,20 @@ def measured_beside(folder: Path, options: BesideOptions, progress: Progress) ->
         "sides": [
             side_figures(side.name, own) for side, own in zip(sides, zip(*turns, strict=True), strict=True)
         ],
-        "all_processes": ratio_of(turns, all_processes),
-        "busiest_process": ratio_of(turns, busiest_process),
-        "messages_per_second": ratio_of(turns, messages_per_second),
+        "all_processes": summarize_ratios(turns, total_cpu_seconds),
+        "busiest_process": summarize_ratios(turns, busiest_cpu_seconds),
+        "messages_per_second": summarize_ratios(turns, messages_per_second),
     }
 
 
-def _sides(options: BesideOptions) -> tuple[Side, Side]:
+def _sides(options: BesideOptions) -> tuple[BenchNodeSpec, BenchNodeSpec]:
     count, investors = options.processes or 1, INVESTORS if options.processes else 1
-    own = Side("this release", older=options.older, processes=count, investors=investors)
+    own = BenchNodeSpec("this release", older=options.older, processes=count, investors=investors)
     if options.beside is not None:
         pythons = [python for name in PYTHONS if (python := options.beside.absolute() / name).exists()]
         if not pythons:
             raise DemoError(f"{options.beside} has no {' and no '.join(PYTHONS)}: make its environment first")
-        return own, Side(str(options.beside), pythons[0], investors=investors)
+        return own, BenchNodeSpec(str(options.beside), pythons[0], investors=investors)
     if options.older or options.processes is None:
         return own._replace(name=f"{options.older:,} messages in the store"), own._replace(
             name="empty store", older=0
@@ -108,17 +108,19 @@ def print_beside_report(report: BesideReport, console: Console) -> None:
     """Print both nodes' CPU times and throughput, and the ratios between them."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     each = f"{report.messages_per_run} messages with {report.funds_per_message} funds"
-    found = table(f"Medians of {report.runs} rounds of {each}", "", *(side.name for side in report.sides))
+    found = build_table(
+        f"Medians of {report.runs} rounds of {each}", "", *(side.name for side in report.sides)
+    )
     names = dict.fromkeys(one.name for side in report.sides for one in side.processes if one.name != ALL)
     for name in (*names, ALL):
         found.add_row(
             f"processor time of a message, µs: {name}", *(_shown(side, name) for side in report.sides)
         )
-    plain = (figure(side.plain_quickfix_parse_microseconds) for side in report.sides)
+    plain = (format_figure(side.plain_quickfix_parse_microseconds) for side in report.sides)
     found.add_row("QuickFIX parses such a message, µs", *plain)
-    found.add_row("messages per second", *(figure(side.messages_per_second) for side in report.sides))
+    found.add_row("messages per second", *(format_figure(side.messages_per_second) for side in report.sides))
     console.print(found)
-    ratios = table("The first to the second, round by round", "", "median", "lowest, highest")
+    ratios = build_table("The first to the second, round by round", "", "median", "lowest, highest")
     for name, ratio in (
         ("processor time of a message, all processes", report.all_processes),
         ("processor time of a message, busiest process", report.busiest_process),
@@ -134,5 +136,5 @@ def _shown(side: SideFigures, name: str) -> str:
     """Format a process's CPU time, also as a multiple of QuickFIX's."""
     for one in side.processes:
         if one.name == name:
-            return f"{figure(one.processor_microseconds)} ({one.to_plain_quickfix_ratio:.1f} times QuickFIX)"
+            return f"{format_figure(one.processor_microseconds)} ({one.to_plain_quickfix_ratio:.1f} times QuickFIX)"
     return "-"

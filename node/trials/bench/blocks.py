@@ -15,13 +15,13 @@ from itertools import pairwise
 from pathlib import Path
 
 from node.nats.jetstream import JetStreamLedger
-from node.publishing.flights import BlockKey, Flights
-from node.publishing.origins import Origins
-from node.publishing.outbox import Outbox, Selected
+from node.publishing.block_builder import BlockBuilder, BlockKey
+from node.publishing.origins import OriginRecorder
+from node.publishing.outbox import BlockContents, Outbox
 from node.publishing.publisher import Publisher
-from node.replica.assembly import applying
+from node.replica.assembly import build_replica
 from node.sealing.day_secrets import DaySecrets
-from node.sealing.own_boxes import OwnBoxes
+from node.sealing.self_encryption import SelfCipher
 from node.store.store import Store
 from node.trials.bench.pure import DAY
 from node.trials.bench.scene import SP, BenchNetwork, settings_of
@@ -29,10 +29,12 @@ from node.trials.bench.scene import SP, BenchNetwork, settings_of
 BLOCKS_SECONDS_MAX = 120.0
 
 
-class Prepared(Outbox):
+class BenchOutbox(Outbox):
     """A stub outbox that supplies ready-made blocks, timing each until the next one is requested."""
 
-    def __init__(self, secrets: DaySecrets, origins: Origins, store: Store, changed: asyncio.Event) -> None:
+    def __init__(
+        self, secrets: DaySecrets, origins: OriginRecorder, store: Store, changed: asyncio.Event
+    ) -> None:
         super().__init__(SP, secrets, lambda: DAY, origins)
         self._store = store
         self._changed = changed
@@ -41,19 +43,19 @@ class Prepared(Outbox):
         self._times: list[float] = []
         self._done: asyncio.Future[None] | None = None
 
-    def next_entries(self, connection: sqlite3.Connection, but: Collection[int] = ()) -> Selected | None:
+    def next_entries(self, connection: sqlite3.Connection, but: Collection[int] = ()) -> BlockContents | None:
         """Return the next block's entries, or None; called in the store writer's thread."""
         del connection, but
         if self._done is None:
             return None
         if self._waiting:
             self._times.append(time.perf_counter())
-            return Selected(self._waiting.popleft(), ())
+            return BlockContents(self._waiting.popleft(), ())
         done, self._done = self._done, None  # before it is told: the next may be given at once
         self._loop.call_soon_threadsafe(done.set_result, None)
         return None
 
-    async def archived(self, blocks: Iterable[tuple[bytes, ...]]) -> list[float]:
+    async def time_blocks(self, blocks: Iterable[tuple[bytes, ...]]) -> list[float]:
         """Have the blocks published and archived, and return the seconds that each took."""
         self._waiting.extend(blocks)
         self._times = []
@@ -68,18 +70,18 @@ class Prepared(Outbox):
 
 
 @asynccontextmanager
-async def archiving(
+async def run_publisher(
     scene: BenchNetwork, folder: Path, store: Store, ledger: JetStreamLedger
-) -> AsyncIterator[Prepared]:
+) -> AsyncIterator[BenchOutbox]:
     """Run a publisher and a replica without clients within the context; yield their stub outbox."""
     changed, settings = asyncio.Event(), settings_of(replace(scene, clients=()), folder)
-    *_, handlers, replica = await applying(
+    *_, handlers, replica = await build_replica(
         settings, scene.network, scene.ring, store, ledger, changed=changed, watcher=lambda _, __: None
     )
-    origins = Origins(OwnBoxes(scene.network.id, SP, scene.ring))
-    prepared = Prepared(handlers.secrets, origins, store, changed)
+    origins = OriginRecorder(SelfCipher(scene.network.id, SP, scene.ring))
+    prepared = BenchOutbox(handlers.secrets, origins, store, changed)
     key = BlockKey(SP, handlers.register, scene.ring.signing)
-    publisher = Publisher(Flights(scene.network.id, key, prepared), replica, store, ledger, changed)
+    publisher = Publisher(BlockBuilder(scene.network.id, key, prepared), replica, store, ledger, changed)
     async with asyncio.TaskGroup() as group:
         tasks = [group.create_task(each.run(), name=type(each).__name__) for each in (replica, publisher)]
         yield prepared

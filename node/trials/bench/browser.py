@@ -18,7 +18,7 @@ SECONDS_MAX = 120.0
 _AGREED = re.compile(r'<li data-key="agreed">.*?<b>([\d,]+)</b>')
 
 
-def ask(connection: HTTPConnection, path: str, cookies: str, known: str = "") -> tuple[str, str]:
+def fetch_page(connection: HTTPConnection, path: str, cookies: str, known: str = "") -> tuple[str, str]:
     """Fetch a page's ETag and text (empty if the ETag is `known`). Raises ConnectionError on errors."""
     headers = {"Cookie": cookies} | ({"If-None-Match": known} if known else {})
     connection.request("GET", path, headers=headers)
@@ -41,7 +41,7 @@ def main() -> None:
         heard, line = events.getresponse(), b"event: changed"
         while line:
             if line.startswith(b"event: changed"):
-                known, text = ask(pages, "/", cookies, known)
+                known, text = fetch_page(pages, "/", cookies, known)
                 if text:
                     found = _AGREED.search(text)
                     print(time.time(), found[1].replace(",", "") if found else 0, flush=True)

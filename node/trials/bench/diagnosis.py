@@ -9,7 +9,7 @@ from statistics import median, quantiles
 from typing import Any
 
 from canonical.diagnosis import Diagnosis, diagnose
-from node.trials.bench.diagnosis_pairs import FAMILIES, Pair, erroneous, planted
+from node.trials.bench.diagnosis_pairs import FAMILIES, MismatchedPair, draw_convention_pair, draw_error_pair
 from node.trials.bench.diagnosis_report import (
     FUNDS_TIMED,
     QUICK_PAIRS,
@@ -18,7 +18,7 @@ from node.trials.bench.diagnosis_report import (
     FamilyFigures,
     TimeFigures,
 )
-from node.trials.bench.diagnosis_verdict import Judged, believed, judged
+from node.trials.bench.diagnosis_verdict import DiagnosisScore, find_false_cause, score_diagnosis
 
 Progress = Callable[[str], None]
 Found = dict[str, Any]
@@ -27,29 +27,29 @@ TIMED_MAX, QUICK_TIMED = 1_000, 10  # pairs of one number of funds
 
 
 @dataclass(frozen=True, slots=True)
-class Case:
+class DiagnosisCase:
     """One generated mismatch with its diagnosis. seconds: the CPU time that the diagnosis took."""
 
-    pair: Pair
+    pair: MismatchedPair
     diagnosis: Diagnosis | None
     seconds: float
 
 
-def measured_diagnosis(options: DiagnosisOptions, progress: Progress) -> Found:
+def measure_diagnosis(options: DiagnosisOptions, progress: Progress) -> Found:
     """Run the diagnosis benchmark, and return its report's fields except the total duration."""
     random = Random(options.seed)  # noqa: S311 - pairs are to be drawn again, they are no secret
     count = QUICK_PAIRS if options.quick else options.pairs
     load = os.getloadavg()[0]
     progress(f"{count} pairs that part in one convention")
-    of_conventions = [_case(planted(random)) for _ in range(count)]
+    of_conventions = [_case(draw_convention_pair(random)) for _ in range(count)]
     progress(f"{count} pairs that part by an error")
-    of_errors = [_case(erroneous(random)) for _ in range(count)]
+    of_errors = [_case(draw_error_pair(random)) for _ in range(count)]
     times = [_times(None, [*of_conventions, *of_errors])]
     timed = QUICK_TIMED if options.quick else min(count, TIMED_MAX)
     for funds in FUNDS_TIMED:
         progress(f"pairs of {funds} funds")
-        times.append(_times(funds, [_case(planted(random, funds)) for _ in range(timed)]))
-    verdicts = [(case.pair.family, judged(case.pair, case.diagnosis)) for case in of_conventions]
+        times.append(_times(funds, [_case(draw_convention_pair(random, funds)) for _ in range(timed)]))
+    verdicts = [(case.pair.family, score_diagnosis(case.pair, case.diagnosis)) for case in of_conventions]
     return {
         "measured": "diagnoses of trades of which both sides' figures are computed, one side's"
         " with one convention planted or one figure entered wrongly; rules, funds, prices and sides are"
@@ -71,13 +71,13 @@ def measured_diagnosis(options: DiagnosisOptions, progress: Progress) -> Found:
     }
 
 
-def _case(pair: Pair) -> Case:
+def _case(pair: MismatchedPair) -> DiagnosisCase:
     began = time.process_time()
     diagnosis = diagnose(pair.sides)
-    return Case(pair, diagnosis, time.process_time() - began)
+    return DiagnosisCase(pair, diagnosis, time.process_time() - began)
 
 
-def _family(name: str, verdicts: Sequence[Judged]) -> FamilyFigures:
+def _family(name: str, verdicts: Sequence[DiagnosisScore]) -> FamilyFigures:
     return FamilyFigures(
         family=name,
         pairs=len(verdicts),
@@ -86,8 +86,8 @@ def _family(name: str, verdicts: Sequence[Judged]) -> FamilyFigures:
     )
 
 
-def _errors(field: str, cases: Sequence[Case]) -> ErrorFigures:
-    verdicts = [(case.pair.off, believed(case.pair, case.diagnosis) is not None) for case in cases]
+def _errors(field: str, cases: Sequence[DiagnosisCase]) -> ErrorFigures:
+    verdicts = [(case.pair.off, find_false_cause(case.pair, case.diagnosis) is not None) for case in cases]
     beyond = [taken for off, taken in verdicts if off > 1]
     return ErrorFigures(
         field=field,
@@ -102,7 +102,7 @@ def _percent(verdicts: Sequence[bool]) -> float:
     return 100 * sum(verdicts) / len(verdicts) if verdicts else 0.0
 
 
-def _times(funds: int | None, cases: Sequence[Case]) -> TimeFigures:
+def _times(funds: int | None, cases: Sequence[DiagnosisCase]) -> TimeFigures:
     took = [1e3 * case.seconds for case in cases]
     lower, _, upper = quantiles(took, n=4)
     return TimeFigures(

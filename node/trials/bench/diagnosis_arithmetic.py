@@ -14,7 +14,7 @@ Money = list[Fraction]
 Choices = Mapping[Aspect, str]
 
 
-def rounded(value: Fraction, decimals: int, mode: str) -> Fraction:
+def round_fraction(value: Fraction, decimals: int, mode: str) -> Fraction:
     """Round a non-negative fraction to `decimals` places with a rounding mode."""
     scaled = value * 10**decimals
     whole, rest = divmod(scaled.numerator, scaled.denominator)
@@ -30,36 +30,40 @@ def rounded(value: Fraction, decimals: int, mode: str) -> Fraction:
     return Fraction(whole + up, 10**decimals)
 
 
-def text_of(value: Fraction) -> str:
+def format_fraction(value: Fraction) -> str:
     """Format a fraction with a finite decimal expansion as a message would carry it."""
     return plain(Decimal(value.numerator) / Decimal(value.denominator))
 
 
-def charge(tariff: Tariff, gross: Fraction, quantity: Fraction, band: int | None = None) -> Fraction:
+def compute_commission(
+    tariff: Tariff, gross: Fraction, quantity: Fraction, band: int | None = None
+) -> Fraction:
     """Compute an unrounded commission. band: force this band for the whole amount; None for its own."""
     if tariff.applied is Bands.MARGINAL and band is None:
         found = _marginal(tariff.bands, gross)
     else:
-        found = parts(tariff.bands[place(tariff, gross) if band is None else band], gross, quantity)
+        found = sum_components(
+            tariff.bands[find_band(tariff, gross) if band is None else band], gross, quantity
+        )
     kept = 1 - Fraction(tariff.discount_percent) / 100
     if tariff.discounted is Discounted.FIRST:
-        return limited(tariff, found * kept)
-    return limited(tariff, found) * kept
+        return clamp(tariff, found * kept)
+    return clamp(tariff, found) * kept
 
 
-def place(tariff: Tariff, gross: Fraction) -> int:
+def find_band(tariff: Tariff, gross: Fraction) -> int:
     """Return the index of the tariff band that contains a gross amount."""
     return max(number for number, band in enumerate(tariff.bands) if number == 0 or gross > band.above)
 
 
-def limited(limits: Tariff | FeeRule, value: Fraction) -> Fraction:
+def clamp(limits: Tariff | FeeRule, value: Fraction) -> Fraction:
     """Clamp `value` to the minimum and maximum of a tariff or fee rule."""
     if limits.minimum is not None:
         value = max(value, Fraction(limits.minimum))
     return value if limits.maximum is None else min(value, Fraction(limits.maximum))
 
 
-def parts(charged: Band | FeeRule, gross: Fraction, quantity: Fraction) -> Fraction:
+def sum_components(charged: Band | FeeRule, gross: Fraction, quantity: Fraction) -> Fraction:
     """Sum a charge's three components: rate on the gross amount, per share, and flat."""
     return gross * Fraction(charged.rate) + quantity * Fraction(charged.per_share) + Fraction(charged.flat)
 
@@ -70,7 +74,7 @@ def _marginal(bands: Sequence[Band], gross: Fraction) -> Fraction:
     return sum((each * Fraction(band.rate) for each, band in zip(inside, bands, strict=True)), Fraction(0))
 
 
-def departed(tariff: Tariff, choices: Choices) -> Tariff:
+def apply_departures(tariff: Tariff, choices: Choices) -> Tariff:
     """Return the tariff changed by a side's departures, such as an ignored minimum or another rate."""
     document = tariff.model_dump()
     if Aspect.MINIMUM in choices:
@@ -88,7 +92,7 @@ def departed(tariff: Tariff, choices: Choices) -> Tariff:
     return Tariff.model_validate(document)
 
 
-def spread(
+def prorate(
     whole: Fraction,
     weights: Sequence[Fraction],
     orders: Sequence[Fraction],

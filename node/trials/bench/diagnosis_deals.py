@@ -30,7 +30,7 @@ MANY_FUNDS_MAX = 60
 
 
 @dataclass(frozen=True, slots=True)
-class Deal:
+class DiagnosisTrade:
     """The true facts of a random trade. executions: (quantity, price) pairs. quantities: per fund."""
 
     rules: Rules
@@ -59,13 +59,13 @@ class Deal:
         return sum((quantity * price for quantity, price in self.executions), Fraction(0)) / self.quantity
 
 
-def draw_deal(random: Random, funds: int | None = None) -> Deal:
+def draw_deal(random: Random, funds: int | None = None) -> DiagnosisTrade:
     """Draw a random trade with a few funds or, rarely, many. funds: an exact number instead."""
     yen = _happens(random, 85)
     count = funds or _count(random)
     lots = [max(1, round(random.lognormvariate(3, 1.5))) for _ in range(count)]
     quantities = tuple(100 * each for each in lots)
-    return Deal(
+    return DiagnosisTrade(
         rules=draw_rules(random, yen=yen),
         side=random.choice(list(Side)),
         trade_date=random.choice(_TRADE_DATES),

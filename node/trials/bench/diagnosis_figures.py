@@ -13,16 +13,16 @@ from canonical.trade import Side
 from node.trials.bench.diagnosis_arithmetic import (
     Choices,
     Money,
-    charge,
-    departed,
-    limited,
-    parts,
-    place,
-    rounded,
-    spread,
-    text_of,
+    apply_departures,
+    clamp,
+    compute_commission,
+    find_band,
+    format_fraction,
+    prorate,
+    round_fraction,
+    sum_components,
 )
-from node.trials.bench.diagnosis_deals import CALENDAR, REMAINDER, Deal
+from node.trials.bench.diagnosis_deals import CALENDAR, REMAINDER, DiagnosisTrade
 
 Values = dict[str, str]
 
@@ -32,7 +32,7 @@ _MOVED = {"own": 0, "lower": -1, "higher": 1}
 
 
 @dataclass(frozen=True, slots=True)
-class Convention:
+class PlantedConvention:
     """A side's departure from the agreed rules: the field and the choices made; no choices means none."""
 
     name: str = ""
@@ -43,10 +43,12 @@ class Convention:
         return self.choices if field_name == self.name else {}
 
 
-AS_AGREED = Convention()
+AS_AGREED = PlantedConvention()
 
 
-def stated(deal: Deal, convention: Convention = AS_AGREED) -> tuple[Values, list[Values]]:
+def compute_side(
+    deal: DiagnosisTrade, convention: PlantedConvention = AS_AGREED
+) -> tuple[Values, list[Values]]:
     """Compute the values that a side reports for the block and for each fund, under a convention."""
     return _Sheet(deal, convention).stated()
 
@@ -65,7 +67,7 @@ class _Charging:
 class _Sheet:
     """One side's figures."""
 
-    def __init__(self, deal: Deal, convention: Convention) -> None:
+    def __init__(self, deal: DiagnosisTrade, convention: PlantedConvention) -> None:
         self._deal = deal
         self._rules = deal.rules
         self._by = convention
@@ -88,24 +90,24 @@ class _Sheet:
             "isin": "JP3633400001",
             "venue": self._deal.venue,
             "order_format": self._deal.order_format.value,
-            "price": text_of(self._price),
+            "price": format_fraction(self._price),
             "currency": self._deal.currency,
         }
-        block = {**terms, "quantity": text_of(self._block_quantity)}
+        block = {**terms, "quantity": format_fraction(self._block_quantity)}
         if self._deal.gives_block_gross:
-            block["gross"] = text_of(self._block_gross)
+            block["gross"] = format_fraction(self._block_gross)
         return block, [{**terms, **self._fund(fund)} for fund in range(len(self._gross))]
 
     def _fund(self, fund: int) -> Values:
         fees = {kind: amounts[fund] for kind, amounts in sorted(self._fees.items()) if amounts[fund]}
         return {
-            "quantity": text_of(self._quantities[fund]),
-            "gross": text_of(self._gross[fund]),
-            "commission": text_of(self._commission[fund]),
-            "consumption_tax": text_of(self._tax[fund]),
-            "fees": ", ".join(f"{kind} {text_of(amount)}" for kind, amount in fees.items()),
+            "quantity": format_fraction(self._quantities[fund]),
+            "gross": format_fraction(self._gross[fund]),
+            "commission": format_fraction(self._commission[fund]),
+            "consumption_tax": format_fraction(self._tax[fund]),
+            "fees": ", ".join(f"{kind} {format_fraction(amount)}" for kind, amount in fees.items()),
             "accrued": "0",
-            "net": text_of(self._net[fund]),
+            "net": format_fraction(self._net[fund]),
         }
 
     def _sided(self) -> Side:
@@ -135,7 +137,7 @@ class _Sheet:
     def _priced(self) -> Fraction:
         choices, rules = self._by.of("price"), self._rules.average_price
         decimals = int(choices.get(Aspect.DECIMALS, str(rules.decimals)))
-        price = rounded(self._deal.average, decimals, choices.get(Aspect.ROUNDING, rules.mode))
+        price = round_fraction(self._deal.average, decimals, choices.get(Aspect.ROUNDING, rules.mode))
         return price * int(choices.get(Aspect.UNIT, "1"))
 
     def _grossed(self) -> tuple[Fraction, Money]:
@@ -146,14 +148,14 @@ class _Sheet:
         unit = Fraction(choices.get(Aspect.UNIT, "1"))
 
         def gross(quantity: Fraction) -> Fraction:
-            whole = rounded(quantity * price, decimals, mode)
-            return whole if unit == 1 else rounded(whole / unit, decimals, Mode.DOWN)
+            whole = round_fraction(quantity * price, decimals, mode)
+            return whole if unit == 1 else round_fraction(whole / unit, decimals, Mode.DOWN)
 
         block = gross(self._block_quantity)
         if choices.get(Aspect.LEVEL) != "block":
             return block, [gross(quantity) for quantity in self._quantities]
         remainder = Remainder(choices.get(Aspect.REMAINDER, REMAINDER))
-        return block, spread(block, self._quantities, self._quantities, self._unit, remainder)
+        return block, prorate(block, self._quantities, self._quantities, self._unit, remainder)
 
     @property
     def _unit(self) -> Fraction:
@@ -166,14 +168,14 @@ class _Sheet:
             return [_NOTHING] * len(self._gross)
         tariff = self._tariff(choices.get(Aspect.TARIFF))
         how = self._charging(commission.level, commission.rounding, commission.spread, choices)
-        of_amount = self._charge(departed(tariff, choices), choices.get(Aspect.BAND, "own"))
+        of_amount = self._charge(apply_departures(tariff, choices), choices.get(Aspect.BAND, "own"))
         if choices.get(Aspect.MINIMUM) == "of_block":
-            whole = charge(tariff, self._block_gross, self._block_quantity)
+            whole = compute_commission(tariff, self._block_gross, self._block_quantity)
             if whole != of_amount(self._block_gross, self._block_quantity):
                 return self._on_block(whole, how)
         if choices.get(Aspect.BASE) == "unrounded":
             exact = [of_amount(quantity * self._price, quantity) for quantity in self._quantities]
-            charges = [rounded(each, how.decimals, how.mode) for each in exact]
+            charges = [round_fraction(each, how.decimals, how.mode) for each in exact]
         else:
             whole = sum(self._gross, _NOTHING) if Aspect.BASE in choices else self._block_gross
             charges = self._charged(how, of_amount, whole)
@@ -191,20 +193,20 @@ class _Sheet:
     def _charge(self, tariff: Tariff, band: str) -> Callable[[Fraction, Fraction], Fraction]:
         def of_amount(gross: Fraction, quantity: Fraction) -> Fraction:
             if band == "own":
-                return charge(tariff, gross, quantity)
+                return compute_commission(tariff, gross, quantity)
             if band == "of_block":
-                return charge(tariff, gross, quantity, place(tariff, self._block_gross))
-            moved = place(tariff, gross) + _MOVED[band]
-            return charge(tariff, gross, quantity, min(max(moved, 0), len(tariff.bands) - 1))
+                return compute_commission(tariff, gross, quantity, find_band(tariff, self._block_gross))
+            moved = find_band(tariff, gross) + _MOVED[band]
+            return compute_commission(tariff, gross, quantity, min(max(moved, 0), len(tariff.bands) - 1))
 
         return of_amount
 
     def _with_tax(self, charges: Money, tax: str) -> Money:
         rate, mode, decimals = self._tax_rate(), self._rules.consumption_tax.rounding, self._deal.decimals
         if tax == "included":
-            return [each + rounded(each * rate, decimals, mode) for each in charges]
+            return [each + round_fraction(each * rate, decimals, mode) for each in charges]
         if tax == "taken_out":
-            return [each - rounded(each * rate / (1 + rate), decimals, mode) for each in charges]
+            return [each - round_fraction(each * rate / (1 + rate), decimals, mode) for each in charges]
         return charges
 
     def _tax_rate(self) -> Fraction:
@@ -221,10 +223,10 @@ class _Sheet:
             how = self._charging(fee.level, fee.rounding, fee.spread, choices)
             funds = zip(self._gross, self._quantities, strict=True)
             if how.level is Level.FUND:
-                exact = [limited(fee, parts(fee, *each)) for each in funds]
-                found[fee.kind.value] = [rounded(each, how.decimals, how.mode) for each in exact]
+                exact = [clamp(fee, sum_components(fee, *each)) for each in funds]
+                found[fee.kind.value] = [round_fraction(each, how.decimals, how.mode) for each in exact]
             else:
-                whole = limited(fee, parts(fee, self._block_gross, self._block_quantity))
+                whole = clamp(fee, sum_components(fee, self._block_gross, self._block_quantity))
                 found[fee.kind.value] = self._on_block(whole, how)
         return found
 
@@ -240,13 +242,14 @@ class _Sheet:
             taxed = [sum(each, _NOTHING) for each in zip(taxed, *self._fees.values(), strict=True)]
         if base == "unrounded_commission":
             taxed = [
-                charge(self._tariff(), *each) for each in zip(self._gross, self._quantities, strict=True)
+                compute_commission(self._tariff(), *each)
+                for each in zip(self._gross, self._quantities, strict=True)
             ]
         if Aspect.TAX in choices:
             rate /= 1 + rate
         if how.level is Level.BLOCK:
             return self._on_block(sum(taxed, _NOTHING) * rate, how)
-        return [rounded(each * rate, how.decimals, how.mode) for each in taxed]
+        return [round_fraction(each * rate, how.decimals, how.mode) for each in taxed]
 
     def _netted(self) -> Money:
         choices = self._by.of("net")
@@ -264,7 +267,7 @@ class _Sheet:
                 "gross_alone": _NOTHING,
             }[choices.get(Aspect.PARTS, "all")]
             net = gross + charges if adds else gross - charges
-            nets.append(net if unit == 1 else rounded(net / unit, self._deal.decimals, Mode.DOWN))
+            nets.append(net if unit == 1 else round_fraction(net / unit, self._deal.decimals, Mode.DOWN))
         return nets
 
     def _charging(self, level: Level, mode: Mode, spreading: Spread, choices: Choices) -> _Charging:
@@ -282,9 +285,11 @@ class _Sheet:
         if how.level is Level.BLOCK:
             return self._on_block(of_amount(whole, self._block_quantity), how)
         exact = [of_amount(*each) for each in zip(self._gross, self._quantities, strict=True)]
-        return [rounded(each, how.decimals, how.mode) for each in exact]
+        return [round_fraction(each, how.decimals, how.mode) for each in exact]
 
     def _on_block(self, whole: Fraction, how: _Charging) -> Money:
         weights = self._gross if how.by is By.GROSS else self._quantities
         unit = Fraction(1, 10**how.decimals)
-        return spread(rounded(whole, how.decimals, how.mode), weights, self._quantities, unit, how.remainder)
+        return prorate(
+            round_fraction(whole, how.decimals, how.mode), weights, self._quantities, unit, how.remainder
+        )

@@ -10,10 +10,10 @@ from canonical.diagnosis import Aspect, FundSides, Sides
 from canonical.rules.charges import Bands, Level, Tariff
 from canonical.rules.rounding import Mode
 from canonical.rules.spread import By, Remainder
-from node.trials.bench.diagnosis_deals import CALENDAR, REMAINDER, Deal, draw_deal
-from node.trials.bench.diagnosis_figures import AS_AGREED, Convention, Values, stated
+from node.trials.bench.diagnosis_deals import CALENDAR, REMAINDER, DiagnosisTrade, draw_deal
+from node.trials.bench.diagnosis_figures import AS_AGREED, PlantedConvention, Values, compute_side
 
-Drawn = tuple[str, Aspect | None, str]
+DrawnDeparture = tuple[str, Aspect | None, str]
 """A departure: field, aspect and value."""
 
 _MODES = (Mode.DOWN, Mode.HALF_UP, Mode.UP, Mode.HALF_EVEN)
@@ -22,24 +22,24 @@ ERROR_PERCENT_MAX = 10
 
 
 @dataclass(frozen=True, slots=True)
-class Pair:
+class MismatchedPair:
     """Both sides of a random trade, with the difference that was planted for the diagnosis to find.
 
     family: such as "commission level" or "error in net". field: where the sides differ. broker_departed: the
     broker is the deviating side. place: index of the fund with an error. off: its size in minor units.
     """
 
-    deal: Deal
+    deal: DiagnosisTrade
     sides: Sides
     family: str
     field: str
-    convention: Convention
+    convention: PlantedConvention
     broker_departed: bool
     place: int = 0
     off: int = 0
 
 
-def planted(random: Random, funds: int | None = None) -> Pair:
+def draw_convention_pair(random: Random, funds: int | None = None) -> MismatchedPair:
     """Draw a pair of sides that differ by one convention, with all families equally likely."""
     while True:
         family = random.choice(FAMILIES)
@@ -49,26 +49,32 @@ def planted(random: Random, funds: int | None = None) -> Pair:
                 return pair
 
 
-def _planted(random: Random, family: str, funds: int | None) -> Pair | None:
+def _planted(random: Random, family: str, funds: int | None) -> MismatchedPair | None:
     deal = draw_deal(random, funds)
-    drawn = [(aspect, value) for name, aspect, value in departures(deal) if family_of(name, aspect) == family]
+    drawn = [
+        (aspect, value)
+        for name, aspect, value in list_departures(deal)
+        if family_name(name, aspect) == family
+    ]
     if not drawn:
         return None
     field = family.partition(" ")[0]
     aspect, value = random.choice(drawn)
-    convention = Convention(field, {aspect: value} if aspect is not None else {})
-    by_rules, otherwise = stated(deal, AS_AGREED), stated(deal, convention)
+    convention = PlantedConvention(field, {aspect: value} if aspect is not None else {})
+    by_rules, otherwise = compute_side(deal, AS_AGREED), compute_side(deal, convention)
     if by_rules == otherwise:
         return None
     departed = random.random() < 0.5  # noqa: PLR2004 - either side as often
-    sides = sides_of(deal, *((otherwise, by_rules) if departed else (by_rules, otherwise)))
-    return Pair(deal, sides, family, "quantity" if field == "exchanged" else field, convention, departed)
+    sides = build_sides(deal, *((otherwise, by_rules) if departed else (by_rules, otherwise)))
+    return MismatchedPair(
+        deal, sides, family, "quantity" if field == "exchanged" else field, convention, departed
+    )
 
 
-def erroneous(random: Random, funds: int | None = None) -> Pair:
+def draw_error_pair(random: Random, funds: int | None = None) -> MismatchedPair:
     """Draw a pair in which one side entered the price, or one figure of one fund, wrongly."""
     deal = draw_deal(random, funds)
-    field, by_rules = random.choice(_ERRONEOUS), stated(deal)
+    field, by_rules = random.choice(_ERRONEOUS), compute_side(deal)
     place = random.randrange(len(deal.quantities))
     block, wrong = dict(by_rules[0]), [dict(fund) for fund in by_rules[1]]
     figure = Decimal(wrong[place][field])
@@ -82,11 +88,13 @@ def erroneous(random: Random, funds: int | None = None) -> Pair:
         each[field] = entered
     departed = random.random() < 0.5  # noqa: PLR2004 - either side as often
     otherwise = (block, wrong)
-    sides = sides_of(deal, *((otherwise, by_rules) if departed else (by_rules, otherwise)))
-    return Pair(deal, sides, f"error in {field}", field, AS_AGREED, departed, place, abs(off))
+    sides = build_sides(deal, *((otherwise, by_rules) if departed else (by_rules, otherwise)))
+    return MismatchedPair(deal, sides, f"error in {field}", field, AS_AGREED, departed, place, abs(off))
 
 
-def sides_of(deal: Deal, broker: tuple[Values, list[Values]], investor: tuple[Values, list[Values]]) -> Sides:
+def build_sides(
+    deal: DiagnosisTrade, broker: tuple[Values, list[Values]], investor: tuple[Values, list[Values]]
+) -> Sides:
     """Build the diagnosis's input from a trade's rules and both sides' values."""
     funds = zip(broker[1], investor[1], strict=True)
     return Sides(
@@ -99,7 +107,7 @@ def sides_of(deal: Deal, broker: tuple[Values, list[Values]], investor: tuple[Va
     )
 
 
-def departures(deal: Deal) -> Iterator[Drawn]:
+def list_departures(deal: DiagnosisTrade) -> Iterator[DrawnDeparture]:
     """Yield every single way in which a side could depart from a trade's agreed rules."""
     rules, smaller = deal.rules, deal.decimals > 0
     yield from (("price", Aspect.DECIMALS, str(d)) for d in range(9) if d != rules.average_price.decimals)
@@ -141,7 +149,7 @@ def _modes(agreed: Mode) -> Iterator[tuple[Aspect, str]]:
     yield from ((Aspect.ROUNDING, mode.value) for mode in _MODES if mode is not agreed)
 
 
-def _of_charge(field: str, level: Level, mode: Mode, *, smaller: bool) -> Iterator[Drawn]:
+def _of_charge(field: str, level: Level, mode: Mode, *, smaller: bool) -> Iterator[DrawnDeparture]:
     yield field, Aspect.CHARGED, "no"
     yield from ((field, *each) for each in _modes(mode))
     yield field, Aspect.LEVEL, "block" if level is Level.FUND else "fund"
@@ -149,7 +157,7 @@ def _of_charge(field: str, level: Level, mode: Mode, *, smaller: bool) -> Iterat
         yield field, Aspect.DECIMALS, "0"
 
 
-def _of_spread(field: str, level: Level, agreed: object) -> Iterator[Drawn]:
+def _of_spread(field: str, level: Level, agreed: object) -> Iterator[DrawnDeparture]:
     if level is Level.BLOCK:
         remainder = getattr(agreed, "remainder", None) or REMAINDER
         yield from ((field, Aspect.REMAINDER, each.value) for each in Remainder if each is not remainder)
@@ -157,7 +165,7 @@ def _of_spread(field: str, level: Level, agreed: object) -> Iterator[Drawn]:
         yield field, Aspect.SPREAD_BY, (By.QUANTITY if by is By.GROSS else By.GROSS).value
 
 
-def _of_commission(deal: Deal) -> Iterator[Drawn]:
+def _of_commission(deal: DiagnosisTrade) -> Iterator[DrawnDeparture]:
     commission = deal.rules.commission
     assert commission is not None, "all rules drawn have a table"
     fits = [
@@ -192,7 +200,7 @@ def _of_tariff(tariff: Tariff, level: Level) -> Iterator[tuple[Aspect, str]]:
             yield from ((Aspect.BAND, each) for each in ("of_block", "lower", "higher"))
 
 
-def family_of(field: str, aspect: Aspect | None) -> str:
+def family_name(field: str, aspect: Aspect | None) -> str:
     """Return the name of a departure's family, such as "commission level"."""
     return field if aspect is None else f"{field} {aspect.value}"
 

@@ -7,7 +7,7 @@ from pydantic import Field
 from rich.console import Console
 from rich.table import Table
 
-from node.trials.bench.report import BenchFigures, figure, table
+from node.trials.bench.report import BenchFigures, build_table, format_figure
 
 RECALL_PERCENT_MIN = 99.0
 MEDIAN_MILLISECONDS_MAX = 5.0
@@ -87,7 +87,7 @@ def print_diagnosis_report(report: DiagnosisReport, console: Console) -> None:
 
 def _families(report: DiagnosisReport) -> Table:
     title = f"Planted conventions; at least {RECALL_PERCENT_MIN:.0f} % are to be explained"
-    found = table(title, "", "pairs", "explained", "named first")
+    found = build_table(title, "", "pairs", "explained", "named first")
     rows: Sequence[FamilyFigures] = (report.planted, *report.families)
     for each in rows:
         name = each.family.replace("_", " ")
@@ -98,7 +98,7 @@ def _families(report: DiagnosisReport) -> Table:
 
 def _errors(report: DiagnosisReport) -> Table:
     title = "Errors taken for a convention; and those of more than one smallest unit"
-    found = table(title, "", "pairs", "believed", "pairs beyond one", "believed")
+    found = build_table(title, "", "pairs", "believed", "pairs beyond one", "believed")
     rows: Sequence[ErrorFigures] = (report.errors, *report.errors_by_field)
     for each in rows:
         beyond = f"{each.pairs_beyond_one:,}", f"{each.believed_beyond_one_percent:.2f} %"
@@ -110,12 +110,10 @@ def _errors(report: DiagnosisReport) -> Table:
 
 def _times(times: Sequence[TimeFigures]) -> Table:
     title = f"Processor time of a trade, ms; median at most {MEDIAN_MILLISECONDS_MAX:.0f}"
-    found = table(title, "", "pairs", "median", "quartiles", "p99")
+    found = build_table(title, "", "pairs", "median", "quartiles", "p99")
     for each in times:
         name = "as drawn" if each.funds is None else f"{each.funds} funds"
-        quartiles = (
-            f"{figure(each.lower_quartile_milliseconds)} to {figure(each.upper_quartile_milliseconds)}"
-        )
-        middle, most = figure(each.median_milliseconds), figure(each.p99_milliseconds)
+        quartiles = f"{format_figure(each.lower_quartile_milliseconds)} to {format_figure(each.upper_quartile_milliseconds)}"
+        middle, most = format_figure(each.median_milliseconds), format_figure(each.p99_milliseconds)
         found.add_row(name, f"{each.pairs:,}", middle, quartiles, most)
     return found

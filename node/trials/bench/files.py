@@ -20,20 +20,20 @@ from typing import Annotated
 from pydantic import Field
 from rich.console import Console
 
-from adapters.links.folder.link import folder_link
+from adapters.links.folder.link import build_folder_link
 from adapters.links.folder.settings import FolderLinkSettings
 from canonical.message import Role
 from node.base.garbage_collection import rare_collections
 from node.base.logs import LogLevel, configure_logging
 from node.clients.client import Client
-from node.clients.code_lookup import Directory
-from node.clients.parsing import Parser
-from node.inbound.intake import Inbound
-from node.outbound.deliveries import Deliveries
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.parsing import MessageParser
+from node.inbound.intake import MessageIntake
+from node.outbound.deliveries import DeliveryRouter
 from node.publishing.outbox import remove_all
 from node.setup.settings import ClientSettings
-from node.store.store import STORE_FILE, Store, each
-from node.trials.bench.report import BenchFigures, figure, table
+from node.store.store import STORE_FILE, Store, fetch_all
+from node.trials.bench.report import BenchFigures, build_table, format_figure
 from node.trials.bench.scene import FUNDS, SP, BenchNetwork, make_scene
 
 ROWS = (10_000, 100_000, 1_000_000)
@@ -83,7 +83,7 @@ class FilesReport(BenchFigures):
     seconds: float
 
 
-def measured_files(folder: Path, options: FilesOptions, progress: Callable[[str], None]) -> dict[str, object]:
+def measure_files(folder: Path, options: FilesOptions, progress: Callable[[str], None]) -> dict[str, object]:
     """Run the large-file benchmark, and return its report's fields except the total duration."""
     runs, sizes = (1, ROWS[:1]) if options.quick else (options.runs, ROWS)
     found: dict[int, list[_Run]] = {rows: [] for rows in sizes}
@@ -104,7 +104,7 @@ def print_files_report(report: FilesReport, console: Console) -> None:
     """Print the large-file benchmark's report, one row for each size."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     title = f"Median of {report.runs} runs; at most {MEMORY_MEGABYTES_MAX} MB of memory"
-    found = table(
+    found = build_table(
         title, "rows", "MB", "seconds", "rows a second", "range", "processor, µs a row", "peak memory, MB"
     )
     for each_size in report.files:
@@ -114,8 +114,11 @@ def print_files_report(report: FilesReport, console: Console) -> None:
             each_size.seconds,
             each_size.rows_per_second,
         )
-        others = figure(each_size.processor_microseconds), figure(each_size.peak_memory_megabytes)
-        found.add_row(f"{each_size.rows:,}", *map(figure, figures), spread, *others)
+        others = (
+            format_figure(each_size.processor_microseconds),
+            format_figure(each_size.peak_memory_megabytes),
+        )
+        found.add_row(f"{each_size.rows:,}", *map(format_figure, figures), spread, *others)
     console.print(found)
     console.print(f"{report.seconds:.0f} seconds in all", soft_wrap=True)
 
@@ -157,11 +160,11 @@ async def _pass_through(folder: Path, rows: int) -> _Run:
     scene, exchange = make_scene(folder, 1), folder / "exchange"
     settings = _client(scene, exchange)
     clients = {CLIENT: Client(settings, scene.network, None)}
-    parser, changed = Parser(Directory(scene.network)), asyncio.Event()
+    parser, changed = MessageParser(MasterDataIndex(scene.network)), asyncio.Event()
     async with Store(folder / SP / STORE_FILE) as store:
-        inbound = Inbound(lambda: parser, clients, store, Deliveries(SP, clients), changed=changed)
+        inbound = MessageIntake(lambda: parser, clients, store, DeliveryRouter(SP, clients), changed=changed)
         assert isinstance(settings.link, FolderLinkSettings)
-        link = folder_link({CLIENT: settings.link}, folder, inbound)
+        link = build_folder_link({CLIENT: settings.link}, folder, inbound)
         tasks = [asyncio.create_task(job) for job in (inbound.run(), _take_all(store, changed))]
         file = exchange / ".file.csv"
         size = _write(file, rows)
@@ -178,7 +181,7 @@ async def _pass_through(folder: Path, rows: int) -> _Run:
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
-        (trades,) = store.read(lambda connection: each(connection, "SELECT COUNT(*) FROM submission"))[0]
+        (trades,) = store.read(lambda connection: fetch_all(connection, "SELECT COUNT(*) FROM submission"))[0]
         assert trades == rows // FUNDS, f"{trades} of {rows // FUNDS} trades were queued"
     return _Run(size, seconds, processor, memory)
 
@@ -192,7 +195,7 @@ async def _take_all(store: Store, changed: asyncio.Event) -> None:
 
 
 def _is_read(connection: sqlite3.Connection) -> bool:
-    return not each(connection, "SELECT 1 FROM raw WHERE state = 'stored' LIMIT 1")
+    return not fetch_all(connection, "SELECT 1 FROM raw WHERE state = 'stored' LIMIT 1")
 
 
 def _client(scene: BenchNetwork, exchange: Path) -> ClientSettings:

@@ -11,16 +11,16 @@ from typing import Annotated
 from pydantic import Field
 from rich.console import Console
 
-from adapters.format import Decoded, Fields
-from adapters.formats.fix.dictionary import installed, load
+from adapters.format import Fields, NativeMessage
+from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.formats.fix.format import FixFormat
 from adapters.mapping.file import load_mapping
-from adapters.mapping.mapping import BROKER, INVESTOR, RAW, SENDER, read
-from node.setup.shipped import shared_folder
+from adapters.mapping.mapping import BROKER, INVESTOR, RAW, SENDER, read_native
+from node.setup.package_data import shared_folder
 from node.trials.bench.plain_quickfix import quickfix_reader
-from node.trials.bench.report import BenchFigures, figure, table
+from node.trials.bench.report import BenchFigures, build_table, format_figure
 from node.trials.bench.scene import Messages
-from node.trials.bench.turns import in_turns
+from node.trials.bench.turns import time_alternately
 
 FUNDS = 20
 RATIO_MAX = 2.0
@@ -30,7 +30,7 @@ ALL = "all three"
 _LEIS = {BROKER: "5493001KJTIIGC8Y1R12", INVESTOR: "529900T8BM49AURSDO55"}
 
 
-class FixOptions(BenchFigures):
+class FixBenchOptions(BenchFigures):
     """Options of the FIX parsing benchmark. quick: a smoke test of one short round."""
 
     rounds: Annotated[int, Field(ge=1, le=100)] = 5
@@ -49,7 +49,7 @@ class FixMessageFigures(BenchFigures):
     highest_ratio: float
 
 
-class FixReport(BenchFigures):
+class FixBenchReport(BenchFigures):
     """The FIX parsing benchmark's report: one entry per message type, and `ALL` for their sum."""
 
     measured: str
@@ -58,11 +58,11 @@ class FixReport(BenchFigures):
     seconds: float
 
 
-def measured_fix(options: FixOptions, progress: Callable[[str], None]) -> dict[str, object]:
+def measure_fix(options: FixBenchOptions, progress: Callable[[str], None]) -> dict[str, object]:
     """Run the FIX parsing benchmark, and return its report's fields except the total duration."""
     messages = _messages()
     work = {kind: (_our_reader(kind, raw), quickfix_reader(raw)) for kind, raw in messages.items()}
-    times = in_turns(work, options.rounds, PER_SLICE, progress, quick=options.quick)
+    times = time_alternately(work, options.rounds, PER_SLICE, progress, quick=options.quick)
     times[ALL] = [
         (sum(our for our, _ in each), sum(its for _, its in each))
         for each in zip(*times.values(), strict=True)
@@ -77,16 +77,16 @@ def measured_fix(options: FixOptions, progress: Callable[[str], None]) -> dict[s
     }
 
 
-def print_fix_report(report: FixReport, console: Console) -> None:
+def print_fix_report(report: FixBenchReport, console: Console) -> None:
     """Print the FIX parsing benchmark's report, one row for each message type."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     title = f"Processor time of a message, µs; at most {RATIO_MAX:.0f} times that of quickfix"
-    found = table(title, "", "bytes", "Yakujo", "quickfix", "times", "range")
+    found = build_table(title, "", "bytes", "Yakujo", "quickfix", "times", "range")
     for each in report.messages:
         figures = each.fix_to_canonical_microseconds, each.plain_quickfix_microseconds
         spread = f"{each.lowest_ratio:.2f} to {each.highest_ratio:.2f}"
         ratio = f"{each.to_plain_quickfix_ratio:.2f}"
-        found.add_row(each.message, f"{each.bytes:,}", *map(figure, figures), ratio, spread)
+        found.add_row(each.message, f"{each.bytes:,}", *map(format_figure, figures), ratio, spread)
     console.print(found)
     console.print(f"{report.rounds} rounds, {report.seconds:.0f} seconds in all", soft_wrap=True)
 
@@ -105,13 +105,13 @@ def _figures(kind: str, size: int, found: list[tuple[float, float]]) -> FixMessa
 
 
 def _our_reader(kind: str, raw: bytes) -> Callable[[], object]:
-    codec = FixFormat(load(installed()))
+    codec = FixFormat(load(get_installed_path()))
     mapping = load_mapping(shared_folder("mappings") / "fix44" / f"{kind}.toml")
     sender = _LEIS[INVESTOR if kind == "J" else BROKER]
     given = {SENDER: sender, RAW: "0" * 64, **_LEIS}
 
     def work() -> None:
-        said = read(mapping, codec.decode(raw), given)
+        said = read_native(mapping, codec.decode(raw), given)
         assert said.messages, said.problems
 
     return work
@@ -119,7 +119,7 @@ def _our_reader(kind: str, raw: bytes) -> Callable[[], object]:
 
 def _messages() -> dict[str, bytes]:
     """Build the node benchmark's AS and J with more accounts, and a confirmation of one account."""
-    codec = FixFormat(load(installed()))
+    codec = FixFormat(load(get_installed_path()))
     [(report, instruction)] = Messages().pairs(1)
     trades = [codec.decode(arrival.raw)[0] for arrival in (report, instruction)]
     fund: Fields = {}
@@ -134,7 +134,7 @@ def _messages() -> dict[str, bytes]:
     own: Fields = {"664": "C1", "666": "0", "773": "2", "665": "4", "381": str(gross), "118": fund["154"]}
     shares: Fields = {"862": [{"528": "A", "863": fund["80"]}], "79": "FUND00"}
     charges = {tag: fund[tag] for tag in ("80", "12", "13", "136")}
-    confirmation = Decoded("AK", codec.ordered("AK", {**of_trade, **own, **shares, **charges}))
+    confirmation = NativeMessage("AK", codec.sort_fields("AK", {**of_trade, **own, **shares, **charges}))
     return {message.message: codec.encode([message]) for message in (confirmation, trades[1], trades[0])}
 
 

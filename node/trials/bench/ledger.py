@@ -16,11 +16,11 @@ from statistics import mean, median
 from typing import Any
 
 from node.ledger.entry import ENTRY_ID_BYTES, SealedEntry, encode_entry
-from node.sealing.sealing import SUITE
+from node.sealing.cipher import SUITE
 from node.trials.bench import pure
-from node.trials.bench.blocks import Prepared, archiving
+from node.trials.bench.blocks import BenchOutbox, run_publisher
 from node.trials.bench.ledger_report import BlockFigures, LedgerOptions, PartFigures
-from node.trials.bench.plain_nats import PlainStream, plain_stream
+from node.trials.bench.plain_nats import BaselineStream, open_baseline_stream
 from node.trials.bench.scene import FUNDS, Messages, make_scene
 from node.trials.bench.servers import ledger_and_store, servers
 
@@ -33,7 +33,7 @@ Found = dict[str, Any]
 
 
 @dataclass(slots=True)
-class Size:
+class BlockSizeSamples:
     """The ledger benchmark's samples for one block size. rates, plain: entries per second, by round."""
 
     entries: int
@@ -42,15 +42,15 @@ class Size:
     rates: list[float] = field(default_factory=list)
     plain: list[float] = field(default_factory=list)
 
-    async def ours(self, blocks: Prepared, count: int) -> None:
+    async def measure_yakujo(self, blocks: BenchOutbox, count: int) -> None:
         """Time the publishing and archiving of `count` blocks."""
         entries = cycle(self.pool)
         made = [tuple(islice(entries, self.entries)) for _ in range(count)]
-        took = await blocks.archived(made)
+        took = await blocks.time_blocks(made)
         self.seconds += took
         self.rates.append(self.entries * count / sum(took))
 
-    async def plainly(self, stream: PlainStream, count: int) -> None:
+    async def measure_plain_nats(self, stream: BaselineStream, count: int) -> None:
         """Time the publishing of the entries of `count` blocks as plain NATS messages."""
         bodies = list(islice(cycle(self.pool), self.entries * count))
         self.plain.append(await stream.publish(bodies, self.entries))
@@ -73,26 +73,26 @@ class Size:
         )
 
 
-async def measured_ledger(folder: Path, options: LedgerOptions, progress: Progress) -> Found:
+async def measure_ledger(folder: Path, options: LedgerOptions, progress: Progress) -> Found:
     """Run the ledger benchmark, and return its report's fields except the total duration."""
     load, rounds = os.getloadavg()[0], 1 if options.quick else options.rounds
     scene = make_scene(folder, options.members)
-    of = pure.sealing(scene, list(chain.from_iterable(Messages().pairs(pure.BATCH // 2))))
+    of = pure.build_sealing_sample(scene, list(chain.from_iterable(Messages().pairs(pure.BATCH // 2))))
     sizes, parts = _sizes(of), defaultdict[str, list[float]](list)
     progress("starting nats-server")
     async with AsyncExitStack() as stack:
         server = await stack.enter_async_context(servers(folder, options.members))
         opened = ledger_and_store(folder, server, options.members)
         ledger, store = await stack.enter_async_context(opened)
-        blocks = await stack.enter_async_context(archiving(scene, folder, store, ledger))
-        stream = await stack.enter_async_context(plain_stream(server, options.members))
+        blocks = await stack.enter_async_context(run_publisher(scene, folder, store, ledger))
+        stream = await stack.enter_async_context(open_baseline_stream(server, options.members))
         for size in _sizes(of):  # to warm up; not counted
             await _both(size, blocks, stream, quick=True, ours_first=True)
         for number in range(rounds):
             progress(f"round {number + 1} of {rounds}")
             for size in sizes:
                 await _both(size, blocks, stream, quick=options.quick, ours_first=number % 2 == 0)
-            for part, seconds in pure.part_seconds(of).items():
+            for part, seconds in pure.time_parts(of).items():
                 parts[part].append(seconds)
     return {
         "rounds": rounds,
@@ -102,21 +102,23 @@ async def measured_ledger(folder: Path, options: LedgerOptions, progress: Progre
     } | _described(options)
 
 
-def _sizes(of: pure.Sealing) -> list[Size]:
+def _sizes(of: pure.SealingSample) -> list[BlockSizeSamples]:
     """The sizes, each with its entries."""
     entries = of.entries()
     id_, box = secrets.token_bytes(ENTRY_ID_BYTES), secrets.token_bytes(SHORT_BOX_BYTES)
     short = [encode_entry(SealedEntry(SUITE, of.secret.key_id, id_, box))]
-    return [Size(count, short if count >= SHORT_FROM else entries) for count in BLOCKS]
+    return [BlockSizeSamples(count, short if count >= SHORT_FROM else entries) for count in BLOCKS]
 
 
-async def _both(size: Size, blocks: Prepared, stream: PlainStream, *, quick: bool, ours_first: bool) -> None:
+async def _both(
+    size: BlockSizeSamples, blocks: BenchOutbox, stream: BaselineStream, *, quick: bool, ours_first: bool
+) -> None:
     count = 1 if quick else BLOCKS[size.entries]
     if ours_first:
-        await size.ours(blocks, count)
-    await size.plainly(stream, count)
+        await size.measure_yakujo(blocks, count)
+    await size.measure_plain_nats(stream, count)
     if not ours_first:
-        await size.ours(blocks, count)
+        await size.measure_yakujo(blocks, count)
 
 
 def _parts(seconds: dict[str, list[float]]) -> dict[str, PartFigures]:

@@ -9,7 +9,7 @@ from rich.console import Console
 from rich.table import Table
 
 from node.trials.bench.pure import PARTS
-from node.trials.bench.report import BenchFigures, figure, table
+from node.trials.bench.report import BenchFigures, build_table, format_figure
 
 TO_PLAIN_RATIO_MIN = 0.6  # at HELD_AT entries in a block
 HELD_AT = 100
@@ -94,17 +94,17 @@ def print_ledger_report(report: LedgerReport, console: Console) -> None:
 def _sizes(report: LedgerReport) -> Table:
     columns = ("bytes each", "blocks", "entries/s", "p50, ms", "p99, ms", "plain nats, entries/s", "ratio")
     title = f"Blocks, beside plain nats: {report.rounds} rounds"
-    found = table(title, "entries in a block", *columns, "lowest, highest", "to hold")
+    found = build_table(title, "entries in a block", *columns, "lowest, highest", "to hold")
     for size in report.sizes:
         lowest, highest = size.lowest_ledger_to_plain_nats_ratio, size.highest_ledger_to_plain_nats_ratio
         found.add_row(
             f"{size.entries_per_block:,}",
             f"{size.bytes_per_entry:,}",
             str(size.blocks),
-            figure(size.ledger_entries_per_second),
-            figure(size.block_p50_milliseconds),
-            figure(size.block_p99_milliseconds),
-            figure(size.plain_nats_entries_per_second),
+            format_figure(size.ledger_entries_per_second),
+            format_figure(size.block_p50_milliseconds),
+            format_figure(size.block_p99_milliseconds),
+            format_figure(size.plain_nats_entries_per_second),
             _percent(size.ledger_to_plain_nats_ratio),
             f"{_percent(lowest)}, {_percent(highest)}",
             _held(size),
@@ -122,9 +122,9 @@ def _percent(ratio: float) -> str:
 
 def _parts(report: LedgerReport) -> Table:
     title = f"Processor time of an entry, in batches of {report.batch}"
-    found = table(title, "", "median, µs", "lowest, highest", "to hold")
+    found = build_table(title, "", "median, µs", "lowest, highest", "to hold")
     for name, part in report.parts.items():
-        spread = f"{figure(part.lowest_microseconds)}, {figure(part.highest_microseconds)}"
-        limit = f"at most {figure(_LIMITS[name])}" if name in _LIMITS else ""
-        found.add_row(_NAMES[name], figure(part.median_microseconds), spread, limit)
+        spread = f"{format_figure(part.lowest_microseconds)}, {format_figure(part.highest_microseconds)}"
+        limit = f"at most {format_figure(_LIMITS[name])}" if name in _LIMITS else ""
+        found.add_row(_NAMES[name], format_figure(part.median_microseconds), spread, limit)
     return found

@@ -27,7 +27,7 @@ def sqlite_rows_per_second(path: Path, rows: Sequence[bytes], per_commit: int) -
     return len(rows) / took
 
 
-def seconds_each(work: Callable[[], object], count: int) -> float:
+def time_per_item(work: Callable[[], object], count: int) -> float:
     """Return the CPU seconds per item of `work`, which handles `count` items; the median of a few runs."""
     times = []
     for _ in range(REPEATS):

@@ -90,7 +90,7 @@ def _rates(costs: list[float], of_least: list[float]) -> RateFigures:
     )
 
 
-def measured_matching(folder: Path, options: MatchingOptions, progress: Progress) -> Found:
+def measure_matching(folder: Path, options: MatchingOptions, progress: Progress) -> Found:
     """Run the matching benchmark, and return its report's fields except the total duration."""
     load, rounds = os.getloadavg()[0], 1 if options.quick else options.rounds
     states: list[tuple[StateProcess, list[_Size]]] = []

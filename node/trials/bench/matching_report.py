@@ -9,7 +9,7 @@ from rich.console import Console
 from rich.table import Table
 
 from node.trials.bench.ledger_report import PartFigures
-from node.trials.bench.report import BenchFigures, figure, table
+from node.trials.bench.report import BenchFigures, build_table, format_figure
 
 # On one core, for blocks of HELD_AT funds: of the matching alone, and of the whole way.
 FUND_MATCHES_PER_SECOND_MIN = 5_000
@@ -109,14 +109,16 @@ def print_matching_report(report: MatchingReport, console: Console) -> None:
 
 
 def _states(report: MatchingReport) -> Table:
-    found = table("States", "open funds", "open blocks", "records", "store, MB", "made by the contract in, s")
+    found = build_table(
+        "States", "open funds", "open blocks", "records", "store, MB", "made by the contract in, s"
+    )
     for state in report.states:
         found.add_row(
             f"{state.open_funds:,}",
             f"{state.open_blocks:,}",
             f"{state.records:,}",
-            figure(state.store_bytes / 1e6),
-            figure(state.fill_seconds),
+            format_figure(state.store_bytes / 1e6),
+            format_figure(state.fill_seconds),
         )
     return found
 
@@ -133,7 +135,7 @@ def _rates(what: str, report: MatchingReport, rates_of: Callable[[MatchFigures],
     columns = ("funds in a block", "trades", "fund matches/s", "lowest, highest", "to hold")
     cost = ("cost of a match", "lowest, highest", "to hold")
     title = f"{what}. On one core, {report.rounds} rounds. Cost: to that in the first state"
-    found = table(title, "open funds", *columns, *cost)
+    found = build_table(title, "open funds", *columns, *cost)
     fullest = max(size.open_funds for size in report.sizes)
     for size in report.sizes:
         rates = rates_of(size)
@@ -142,8 +144,8 @@ def _rates(what: str, report: MatchingReport, rates_of: Callable[[MatchFigures],
             f"{size.open_funds:,}",
             str(size.funds_per_block),
             str(size.trades),
-            figure(rates.fund_matches_per_second),
-            f"{figure(lowest)}, {figure(highest)}",
+            format_figure(rates.fund_matches_per_second),
+            f"{format_figure(lowest)}, {format_figure(highest)}",
             f"at least {FUND_MATCHES_PER_SECOND_MIN:,}" if size.funds_per_block == HELD_AT else "",
             f"{rates.cost_ratio:.2f}",
             f"{rates.lowest_cost_ratio:.2f}, {rates.highest_cost_ratio:.2f}",
@@ -156,13 +158,14 @@ def _rates(what: str, report: MatchingReport, rates_of: Callable[[MatchFigures],
 def _parts(report: MatchingReport) -> Table:
     title = f"Processor time of a submission with {HELD_AT} funds: median, µs, and share"
     shown = [size for size in report.sizes if size.funds_per_block == HELD_AT]
-    found = table(title, "open funds", *(f"{size.open_funds:,}" for size in shown))
+    found = build_table(title, "open funds", *(f"{size.open_funds:,}" for size in shown))
     for name, text in PARTS.items():
         found.add_row(text, *(_share(size, name) for size in shown))
     found.add_section()
     plain = "beside it: json.loads of the same bytes, and what all of the above costs to that"
     found.add_row(
-        plain, *(f"{figure(s.plain.median_microseconds)} ({s.cost_to_plain_ratio:.0f} times)" for s in shown)
+        plain,
+        *(f"{format_figure(s.plain.median_microseconds)} ({s.cost_to_plain_ratio:.0f} times)" for s in shown),
     )
     return found
 
@@ -170,4 +173,4 @@ def _parts(report: MatchingReport) -> Table:
 def _share(size: MatchFigures, name: str) -> str:
     took = size.parts[name].median_microseconds
     whole = sum(part.median_microseconds for part in size.parts.values())
-    return f"{figure(took)} ({100 * took / whole:.0f} %)"
+    return f"{format_figure(took)} ({100 * took / whole:.0f} %)"

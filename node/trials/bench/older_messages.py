@@ -9,7 +9,7 @@ import sqlite3
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from node.store.store import Store, each
+from node.store.store import Store, fetch_all
 
 COPIES_AT_ONCE: Final = 10_000
 _DAY: Final = "2026-11-20"  # of the original (node.trials.bench.scene)
@@ -74,8 +74,8 @@ async def fill(store: Store, messages: int, number: str) -> None:
 def _original(connection: sqlite3.Connection, number: str, copies: int) -> list[_Row]:
     """The rows of the trade, raw messages first: others refer to them."""
     query = "SELECT trade FROM outcome WHERE trade IS NOT NULL AND instr(outcome, ?)"
-    [(half,)] = each(connection, query, number)
-    [(other,)] = each(
+    [(half,)] = fetch_all(connection, query, number)
+    [(other,)] = fetch_all(
         connection, "SELECT json_extract(value, '$.other') FROM state WHERE key = ?", f"half/{half}"
     )
     sevens = copies // _OF + 1

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 from canonical.result import result_id
 from node.history.trade_results import ResultHeader
-from node.store.store import Store, each
+from node.store.store import Store, fetch_all
 
 TRADES_AT_ONCE = 2_000
 TRADES_PER_DAY = 10_000
@@ -30,7 +30,7 @@ _TOLD = "SELECT id, position, kind, trade, status, outcome FROM outcome WHERE tr
 Row = tuple[Any, ...]
 
 
-class Original(NamedTuple):
+class TemplateTrade(NamedTuple):
     """The store rows of a trade from which copies are made. number: the 8 digits in its references."""
 
     is_agreed: bool
@@ -95,30 +95,30 @@ def _days(number: int) -> tuple[str, str]:
     return traded.isoformat(), (traded + datetime.timedelta(2)).isoformat()
 
 
-def _originals(connection: sqlite3.Connection) -> list[Original]:
+def _originals(connection: sqlite3.Connection) -> list[TemplateTrade]:
     return list(_read(connection))
 
 
-def _read(connection: sqlite3.Connection) -> Iterator[Original]:
-    for trade, is_agreed in each(connection, _PAIRED):
+def _read(connection: sqlite3.Connection) -> Iterator[TemplateTrade]:
+    for trade, is_agreed in fetch_all(connection, _PAIRED):
         (other,) = connection.execute(
             "SELECT json_extract(value, '$.other') FROM state WHERE key = ?", (f"half/{trade}",)
         ).fetchone()
         state = [
             tuple(row)
             for one in (trade, other)
-            for row in each(connection, _STATE, f"half/{one}", f"half/{one}0")
+            for row in fetch_all(connection, _STATE, f"half/{one}", f"half/{one}0")
         ]
         (reference,) = connection.execute(
             "SELECT json_extract(value, '$.statements[0].source.reference') FROM state WHERE key = ?",
             (f"half/{trade}",),
         ).fetchone()
         number = reference[-8:]
-        state += [tuple(row) for row in each(connection, _NAMED, number)]
-        yield Original(
+        state += [tuple(row) for row in fetch_all(connection, _NAMED, number)]
+        yield TemplateTrade(
             bool(is_agreed),
             (trade, other),
             number,
             state,
-            [tuple(row) for row in each(connection, _TOLD, trade)],
+            [tuple(row) for row in fetch_all(connection, _TOLD, trade)],
         )

@@ -2,9 +2,9 @@
 
     python -P one_node.py FOLDER FUNDS OLDER PROCESSES [INVESTORS]
 
-Each input line is a number of messages to process; the response is a JSON line, `Turn`. With "alone" after
-the number they are sent one at a time, and the response is `Alone`. The program also runs against other
-releases' code, so it uses only names that all of them have.
+Each input line is a number of messages to process; the response is a JSON line, `BatchTiming`. With "alone"
+after the number they are sent one at a time, and the response is `IdleLatencies`. The program also runs
+against other releases' code, so it uses only names that all of them have.
 """
 
 import asyncio
@@ -28,7 +28,7 @@ SAMPLE_MESSAGES: Final = 100
 NODE: Final = "node"
 
 
-class Turn(TypedDict):
+class BatchTiming(TypedDict):
     """The time for a batch of messages. processor: CPU seconds by process. quickfix: to parse one."""
 
     messages: int
@@ -37,7 +37,7 @@ class Turn(TypedDict):
     quickfix: float
 
 
-class Alone(TypedDict):
+class IdleLatencies(TypedDict):
     """The seconds until each first answer and each result, for messages sent singly to an idle node."""
 
     answers: list[float]
@@ -64,7 +64,7 @@ def _name(process: psutil.Process) -> str:
     return modules[0] if modules else process.name()
 
 
-def spent(before: dict[str, float]) -> dict[str, float]:
+def cpu_seconds_since(before: dict[str, float]) -> dict[str, float]:
     """Return each process's CPU seconds since the snapshot `before`."""
     return {name: seconds - before.get(name, 0.0) for name, seconds in processor_seconds().items()}
 
@@ -95,20 +95,22 @@ async def serve(
             pairs = list(messages.pairs(int(count) // 2))
             if alone:
                 times = await pipeline.pass_alone(link, store, pairs)
-                found: Alone | Turn = Alone(answers=[a for a, _ in times], results=[r for _, r in times])
+                found: IdleLatencies | BatchTiming = IdleLatencies(
+                    answers=[a for a, _ in times], results=[r for _, r in times]
+                )
             else:
                 found = await _turn(package, pipeline.pass_through(link, store, pairs), pairs)
             print(json.dumps(found), file=answers, flush=True)
 
 
-async def _turn(package: str, work: Awaitable[None], pairs: Sequence[Any]) -> Turn:
+async def _turn(package: str, work: Awaitable[None], pairs: Sequence[Any]) -> BatchTiming:
     """What the work takes that passes these pairs through."""
     before, began = processor_seconds(), time.perf_counter()
     await work
-    seconds, processor = time.perf_counter() - began, spent(before)
+    seconds, processor = time.perf_counter() - began, cpu_seconds_since(before)
     sample = list(chain.from_iterable(pairs))[:SAMPLE_MESSAGES]
     plain = import_module(f"{package}.plain_quickfix").quickfix_seconds(sample)
-    return Turn(messages=2 * len(pairs), seconds=seconds, processor=processor, quickfix=plain)
+    return BatchTiming(messages=2 * len(pairs), seconds=seconds, processor=processor, quickfix=plain)
 
 
 def _settings(scene: Any, network: Any, folder: Path, processes: int) -> Iterator[Any]:

@@ -23,12 +23,12 @@ from threading import Thread
 import psutil
 
 from node.network.network_file import Network
-from node.people.sign_ins import SignIns, Way
-from node.setup.node_folder import NODE_FILE, write_node, write_tree
+from node.people.sessions import PageSessions, Way
+from node.setup.node_folder import NODE_FILE, write_node, write_toml_data
 from node.setup.page_settings import PageSettings
 from node.setup.settings import NodeSettings, load_settings
-from node.trials.bench.browser import HOST, SECONDS_MAX, ask
-from node.trials.ports import ports_in_a_row
+from node.trials.bench.browser import HOST, SECONDS_MAX, fetch_page
+from node.trials.ports import claim_ports
 
 READER = "reader"
 STOP_SECONDS_MAX = 3.0
@@ -36,7 +36,7 @@ MEGABYTE = 1_000_000
 
 
 @dataclass(slots=True)
-class OpenPage:
+class BenchPage:
     """A benchmarked page's server process, and what a simulated browser has seen of it.
 
     opened_seconds: of the first view after a cold start. seen: (time, agreed trades) for each change.
@@ -68,31 +68,31 @@ class OpenPage:
         """Request a path of the page, and return the seconds that it took."""
         began = time.perf_counter()
         with _connected(self.port) as connection:
-            ask(connection, path, self.cookies)
+            fetch_page(connection, path, self.cookies)
         return time.perf_counter() - began
 
 
 def with_page(settings: NodeSettings, network: Network, institution: str, folder: Path) -> NodeSettings:
     """Write a node folder with the web page enabled and one user; return its settings."""
-    (port,) = ports_in_a_row(1)
+    (port,) = claim_ports(1)
     paged = settings.model_copy(update={"page": PageSettings(port=port)})
     (folder / "keys").mkdir(parents=True)
     write_node(folder, network, paged, "")
     (folder / "people").mkdir()
-    write_tree(folder / "people" / f"{READER}.toml", {"full_name": "Reader", "institution": institution})
+    write_toml_data(folder / "people" / f"{READER}.toml", {"full_name": "Reader", "institution": institution})
     return load_settings(folder / NODE_FILE)
 
 
 @asynccontextmanager
-async def open_page(settings: NodeSettings, network: Network) -> AsyncIterator[OpenPage]:
+async def open_page(settings: NodeSettings, network: Network) -> AsyncIterator[BenchPage]:
     """Serve the web page within the context, with a simulated browser following it."""
     assert settings.page is not None
     port = settings.page.port
     async with AsyncExitStack() as stack:
         process = stack.enter_context(_served(settings, network))
-        page = OpenPage(psutil.Process(process.pid), port)
+        page = BenchPage(psutil.Process(process.pid), port)
         await asyncio.to_thread(_wait_for, port, process)
-        cookie = SignIns(settings.data_folder).begin(READER, Way.ADDRESS)
+        cookie = PageSessions(settings.data_folder).begin(READER, Way.ADDRESS)
         page.cookies = f"yakujo-{port}={cookie}; language=en"
         page.opened_seconds = await asyncio.to_thread(page.ask, "/")
         stack.enter_context(_followed(page))
@@ -104,7 +104,7 @@ def _served(settings: NodeSettings, network: Network) -> Iterator[subprocess.Pop
     """Start the page's process as node.page.child does, discarding its log."""
     paths = [str(Path(__file__).parents[3]), os.environ.get("PYTHONPATH", "")]
     with subprocess.Popen(
-        [sys.executable, "-P", "-m", "node.page.serving"],
+        [sys.executable, "-P", "-m", "node.page.server"],
         stdin=subprocess.PIPE,
         stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL,
@@ -140,7 +140,7 @@ def _connected(port: int) -> Iterator[HTTPConnection]:
 
 
 @contextmanager
-def _followed(page: OpenPage) -> Iterator[None]:
+def _followed(page: BenchPage) -> Iterator[None]:
     """Run the simulated browser, and record what it sees."""
     with subprocess.Popen(
         [sys.executable, "-I", str(Path(__file__).with_name("browser.py")), str(page.port)],

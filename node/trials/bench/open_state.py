@@ -20,9 +20,9 @@ from canonical.message import Role
 from canonical.result import Result, TradeStatus
 from canonical.rules import Rules
 from canonical.submission import Submission, read_submission
-from node.contracts.attestation import WrittenDecision, decision_digest
+from node.contracts.attestation import SerializedDecision, decision_digest
 from node.contracts.identity import contract_id
-from node.contracts.records import Records
+from node.contracts.records import MatchStateCache
 from node.replica.replica import BATCH_BYTES_MIN
 from node.store.store import open_store
 from node.trials.bench.market import GeneratedTrade, TradeGenerator
@@ -35,12 +35,12 @@ TIME = datetime(2026, 11, 20, 15, 40, tzinfo=ZoneInfo("Asia/Tokyo"))  # of the l
 RULES = Rules()  # everything compared exactly, nothing calculated
 
 
-class OpenState:
+class BenchMatchingState:
     """A store of unmatched trades with the matching contract running on it. For use by one thread."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
-        self._records = Records()
+        self._records = MatchStateCache()
         self._view = partial(self._records.get, connection)
         self._apply = CONTRACTS[CONTRACT]
         self._contract = contract_id(CONTRACT)
@@ -87,7 +87,7 @@ class OpenState:
         decision = self.decide(submission, digests)
         decided = time.thread_time()
         outcomes = [canonical_bytes(outcome) for outcome in decision.outcomes]
-        decision_digest(self._contract, WrittenDecision(outcomes, self._records.change(decision.changes)))
+        decision_digest(self._contract, SerializedDecision(outcomes, self._records.change(decision.changes)))
         took["decode"] += decoded - began
         took["contract"] += decided - decoded
         took["digest"] += time.thread_time() - decided
@@ -115,10 +115,10 @@ class OpenState:
 
 
 @contextmanager
-def open_state(path: Path, funds: int) -> Iterator[tuple[OpenState, StateFigures]]:
+def create_open_state(path: Path, funds: int) -> Iterator[tuple[BenchMatchingState, StateFigures]]:
     """Create a store at `path` with `funds` unmatched funds; yield its state and size."""
     with closing(open_store(path)) as connection:
-        state, began = OpenState(connection), time.perf_counter()
+        state, began = BenchMatchingState(connection), time.perf_counter()
         blocks = state.fill(TradeGenerator(0), funds)
         took = time.perf_counter() - began
         connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")
@@ -134,7 +134,7 @@ def open_state(path: Path, funds: int) -> Iterator[tuple[OpenState, StateFigures
         )
 
 
-def plaintexts(market: TradeGenerator, trades: Sequence[GeneratedTrade]) -> list[bytes]:
+def build_plaintexts(market: TradeGenerator, trades: Sequence[GeneratedTrade]) -> list[bytes]:
     """Serialize both sides' submissions: the first side of every trade, then the second."""
     said = [market.said(trade, trade.first) for trade in trades]
     said += [market.said(trade, next(role for role in Role if role is not trade.first)) for trade in trades]

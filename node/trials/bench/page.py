@@ -24,20 +24,20 @@ from rich.console import Console
 
 from canonical.result import TradeStatus
 from node.base.garbage_collection import rare_collections
-from node.inbound import reader
-from node.inspection.view import View
-from node.judges import judge
+from node.inbound import parse_worker
+from node.inspection.store_reader import StoreReader
+from node.judges import match_worker
 from node.network.network_file import Network
 from node.setup.settings import NodeSettings
-from node.store.sealed_days import read_store
-from node.store.store import STORE_FILE, each
+from node.store.archived_days import read_store
+from node.store.store import STORE_FILE, fetch_all
 from node.trade_index.file import INDEX_FILE
 from node.trade_index.index import TradeIndex
 from node.trials.bench.older_trades import copy_trades
 from node.trials.bench.one_node import processor_seconds
-from node.trials.bench.open_page import OpenPage, open_page, with_page
+from node.trials.bench.open_page import BenchPage, open_page, with_page
 from node.trials.bench.pipeline import pass_through, running
-from node.trials.bench.report import BenchFigures, figure, table
+from node.trials.bench.report import BenchFigures, build_table, format_figure
 from node.trials.bench.scene import Messages, make_scene, settings_of
 from node.trials.bench.servers import ledger_and_store, servers
 from node.trials.bench.sides import PROCESSES_MAX
@@ -55,7 +55,7 @@ _MEASURED = (
     " processor time is that of the node's processes and the page's, which also writes the index of"
     " trades, without the nats-server and the browser"
 )
-_WORKERS = (judge.__name__, reader.__name__)
+_WORKERS = (match_worker.__name__, parse_worker.__name__)
 _AGREED = """
     SELECT (
         SELECT time FROM main.archive
@@ -67,7 +67,7 @@ _AGREED = """
 """
 
 
-class PageOptions(BenchFigures):
+class PageBenchOptions(BenchFigures):
     """Options of the web page benchmark. older: trades of earlier days. processes: of the node.
 
     runs: rounds, each with and without the page. folder: for temporary files; None for the system's temporary
@@ -81,7 +81,7 @@ class PageOptions(BenchFigures):
     quick: bool = False
 
 
-class PageReport(BenchFigures):
+class PageBenchReport(BenchFigures):
     """The web page benchmark's report; times are medians.
 
     processor_ratio: CPU time per message with the page open, to without. first_view: after a cold start.
@@ -116,8 +116,8 @@ class PageReport(BenchFigures):
     seconds: float
 
 
-async def measured_page(
-    folder: Path, options: PageOptions, progress: Callable[[str], None]
+async def measure_page(
+    folder: Path, options: PageBenchOptions, progress: Callable[[str], None]
 ) -> dict[str, Any]:
     """Run the web page benchmark, and return its report's fields except the total duration."""
     today, older = (QUICK_TODAY, QUICK_OLDER) if options.quick else (TODAY, options.older)
@@ -138,7 +138,7 @@ async def measured_page(
             await copy_trades(store, older, today)
         filling_seconds = time.perf_counter() - began
 
-        async def passed(count: int) -> Passed:
+        async def passed(count: int) -> NodeTimes:
             made = list(messages.pairs(count))
             clock, processor = time.perf_counter(), _node_seconds()
             await pass_through(link, store, made)
@@ -166,7 +166,7 @@ async def measured_page(
     }
 
 
-Passed = tuple[float, float]
+NodeTimes = tuple[float, float]
 """The node's CPU seconds and elapsed seconds for a batch of messages."""
 
 
@@ -181,7 +181,7 @@ class _TakingTurns:
         self,
         settings: NodeSettings,
         network: Network,
-        passed: Callable[[int], Awaitable[Passed]],
+        passed: Callable[[int], Awaitable[NodeTimes]],
         agreed: int,
     ) -> None:
         self.alone, self.beside, self.shares = list[float](), list[float](), list[float]()
@@ -230,7 +230,7 @@ class _TakingTurns:
             "page_memory_megabytes": max(self._memory)
         }
 
-    async def _is_seen(self, page: OpenPage) -> None:
+    async def _is_seen(self, page: BenchPage) -> None:
         """Wait until the page has all that there is."""
         async with asyncio.timeout(SECONDS_MAX):
             while page.agreed != self._agreed:  # noqa: ASYNC110 - another process sees it
@@ -249,10 +249,10 @@ def _agreed(settings: NodeSettings, institution: str) -> int:
         return index.counted(institution, DAY)[TradeStatus.MATCH_AGREED]
 
 
-def _late(settings: NodeSettings, page: OpenPage, agreed: int, pairs: int) -> list[float]:
+def _late(settings: NodeSettings, page: BenchPage, agreed: int, pairs: int) -> list[float]:
     """How long each of the last trades took, from when the ledger had it as agreed until the page did."""
     with closing(read_store(settings.data_folder / STORE_FILE)) as store:
-        told = sorted(time / 1e6 for (time,) in each(store, _AGREED, pairs))
+        told = sorted(time / 1e6 for (time,) in fetch_all(store, _AGREED, pairs))
     counts = [count for _, count in page.seen]
     return [page.seen[bisect_left(counts, agreed + n)][0] - at for n, at in enumerate(told, 1)]
 
@@ -274,24 +274,24 @@ def _costs(turns: _TakingTurns, pairs: int) -> dict[str, float]:
     }
 
 
-def print_page_report(report: PageReport, console: Console) -> None:
+def print_page_report(report: PageBenchReport, console: Console) -> None:
     """Print the web page benchmark's response times and costs."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     of_today = f"{report.trades_of_today:,} trades of today, {report.open_trades:,} of them open"
     title = f"{of_today}, and {report.older_trades:,} older ones"
-    found = table(title, "median", "ms")
+    found = build_table(title, "median", "ms")
     for name, words in _WORDS.items():
-        found.add_row(words, figure(getattr(report, f"{name}_milliseconds")))
+        found.add_row(words, format_figure(getattr(report, f"{name}_milliseconds")))
     console.print(found)
-    ratio = " to ".join(map(figure, (report.lowest_processor_ratio, report.highest_processor_ratio)))
-    filling = figure(report.filling_processor_microseconds)
+    ratio = " to ".join(map(format_figure, (report.lowest_processor_ratio, report.highest_processor_ratio)))
+    filling = format_figure(report.filling_processor_microseconds)
     for line in (
-        f"processor time for a message, with the page open to without: {figure(report.processor_ratio)}"
+        f"processor time for a message, with the page open to without: {format_figure(report.processor_ratio)}"
         f" ({ratio} in {report.runs} rounds)",
-        f"the page's own processor time: {figure(report.page_share_percent)} % of the node's",
-        f"seen within a second: {figure(report.changes_seen_within_a_second_percent)} % of the changes, at"
-        f" {figure(report.messages_per_second)} messages a second",
-        f"memory of the page's process: {figure(report.page_memory_megabytes)} MB",
+        f"the page's own processor time: {format_figure(report.page_share_percent)} % of the node's",
+        f"seen within a second: {format_figure(report.changes_seen_within_a_second_percent)} % of the changes, at"
+        f" {format_figure(report.messages_per_second)} messages a second",
+        f"memory of the page's process: {format_figure(report.page_memory_megabytes)} MB",
         f"trades written and index filled in {report.filling_seconds:.0f} s: the index takes {filling} µs of"
         f" processor time and {report.index_bytes_per_trade} bytes a trade",
         f"{report.seconds:.0f} seconds in all",
@@ -335,11 +335,11 @@ def _fill(settings: NodeSettings, network: Network) -> float:
         while not is_whole:
             with closing(read_store(settings.data_folder / STORE_FILE)) as store:
                 store.execute("BEGIN")
-                is_whole = index.catch_up(View(settings, network, store), 1).is_whole
+                is_whole = index.catch_up(StoreReader(settings, network, store), 1).is_whole
     return time.thread_time() - began
 
 
-def _median(page: OpenPage, path: str) -> float:
+def _median(page: BenchPage, path: str) -> float:
     return median(page.ask(path) for _ in range(ASKED))
 
 

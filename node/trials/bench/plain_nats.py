@@ -1,6 +1,6 @@
 """The plain NATS baseline: the same bytes on the same servers, each body as one stream message.
 
-    async with plain_stream(server, members) as plain: ...      await plain.publish(bodies, in_flight)
+    async with open_baseline_stream(server, members) as plain: ...      await plain.publish(bodies, in_flight)
 
 The stream has as many replicas as the ledger's and its leader on the same server, so that neither has a
 shorter path.
@@ -26,7 +26,7 @@ _PLAIN, _SUBJECT = "PLAIN", "plain"
 _LOOK_SECONDS = 0.1
 
 
-class PlainStream:
+class BaselineStream:
     """A plain JetStream stream beside the ledger's, used as the benchmark's baseline."""
 
     def __init__(self, client: Client) -> None:
@@ -51,7 +51,7 @@ class PlainStream:
 
 
 @asynccontextmanager
-async def plain_stream(server: EmbeddedServer, members: int) -> AsyncIterator[PlainStream]:
+async def open_baseline_stream(server: EmbeddedServer, members: int) -> AsyncIterator[BaselineStream]:
     """Create the baseline stream, led by the same server as the ledger's stream, which must exist."""
     client = await nats.connect(server.url, user=server.user, password=server.password)
     try:
@@ -59,7 +59,7 @@ async def plain_stream(server: EmbeddedServer, members: int) -> AsyncIterator[Pl
             name=_PLAIN, subjects=[_SUBJECT], storage=StorageType.FILE, num_replicas=members
         )
         await _lead_together(client)
-        yield PlainStream(client)
+        yield BaselineStream(client)
     finally:
         await client.close()
 

@@ -6,9 +6,9 @@ from typing import Any
 
 import quickfix  # type: ignore[import-untyped]  # it has no annotations
 
-from adapters.formats.fix.dictionary import installed
+from adapters.formats.fix.dictionary import get_installed_path
 from adapters.link import Arrival
-from node.trials.bench.limits import seconds_each
+from node.trials.bench.limits import time_per_item
 
 _HEADER = (34, 49, 56, 52)
 _TRADE = (54, 48, 22, 207, 75, 64, 6, 15)
@@ -30,19 +30,19 @@ _GROUPS: dict[str, tuple[Any, ...]] = {
 
 def quickfix_seconds(arrivals: Sequence[Arrival]) -> float:
     """Return the CPU seconds per message that quickfix needs to parse, validate and read the fields."""
-    dictionary = quickfix.DataDictionary(str(installed()))
+    dictionary = quickfix.DataDictionary(str(get_installed_path()))
     texts = [arrival.raw.decode() for arrival in arrivals]
 
     def work() -> None:
         for text in texts:
             _read(text, dictionary)
 
-    return seconds_each(work, len(texts))
+    return time_per_item(work, len(texts))
 
 
 def quickfix_reader(raw: bytes) -> Callable[[], object]:
     """Return a function that parses and reads one message with plain quickfix, for repeated timing."""
-    return partial(_read, raw.decode(), quickfix.DataDictionary(str(installed())))
+    return partial(_read, raw.decode(), quickfix.DataDictionary(str(get_installed_path())))
 
 
 def _read(text: str, dictionary: Any) -> list[str]:

@@ -13,24 +13,24 @@ from typing import Annotated
 from pydantic import Field
 from rich.console import Console
 
-from node.trials.bench.one_node import Alone, Turn
-from node.trials.bench.report import ALL, FUNDS_MAX, BenchFigures, figure, table
+from node.trials.bench.one_node import BatchTiming, IdleLatencies
+from node.trials.bench.report import ALL, FUNDS_MAX, BenchFigures, build_table, format_figure
 from node.trials.bench.scene import FUNDS
 from node.trials.bench.sides import (
     INVESTORS,
     PROCESSES_MAX,
     QUICK_MESSAGES,
+    BenchNodeSpec,
     Found,
     Progress,
     RatioFigures,
-    Side,
     SideFigures,
-    busiest_process,
-    in_order,
+    busiest_cpu_seconds,
     messages_per_second,
-    nodes_of,
-    ratio_of,
+    run_round,
     side_figures,
+    start_nodes,
+    summarize_ratios,
 )
 
 MESSAGES_ALONE = 100  # in a round
@@ -78,20 +78,22 @@ class ProcessesReport(BenchFigures):
     seconds: float
 
 
-def measured_processes(folder: Path, options: ProcessesOptions, progress: Progress) -> Found:
+def measure_processes(folder: Path, options: ProcessesOptions, progress: Progress) -> Found:
     """Run the multi-process benchmark, and return its report's fields except the total duration."""
     count, alone = (QUICK_MESSAGES, 2) if options.quick else (options.messages, MESSAGES_ALONE)
     rounds = 1 if options.quick else options.runs
     sides = [
-        Side("1 process" if number == 1 else f"{number} processes", processes=number, investors=INVESTORS)
+        BenchNodeSpec(
+            "1 process" if number == 1 else f"{number} processes", processes=number, investors=INVESTORS
+        )
         for number in range(1, options.processes + 1)
     ]
-    turns, waits = list[tuple[Turn, ...]](), list[tuple[Alone, ...]]()
-    with nodes_of(folder, sides, options.funds, progress, quick=options.quick) as nodes:
+    turns, waits = list[tuple[BatchTiming, ...]](), list[tuple[IdleLatencies, ...]]()
+    with start_nodes(folder, sides, options.funds, progress, quick=options.quick) as nodes:
         for number in range(rounds):
             progress(f"round {number + 1} of {rounds}: {count} messages each, then {alone} one by one")
-            turns.append(in_order(nodes, number, str(count)))
-            waits.append(in_order(nodes, number, f"{alone} alone"))
+            turns.append(run_round(nodes, number, str(count)))
+            waits.append(run_round(nodes, number, f"{alone} alone"))
     each = zip(sides, zip(*turns, strict=True), zip(*waits, strict=True), strict=True)
     return {
         "measured": f"nodes in turns, each with a nats-server, a broker and {INVESTORS} investors, from raw"
@@ -105,14 +107,16 @@ def measured_processes(folder: Path, options: ProcessesOptions, progress: Progre
     }
 
 
-def _figures(name: str, own: Sequence[Turn], first: Sequence[Turn], alone: Sequence[Alone]) -> Found:
+def _figures(
+    name: str, own: Sequence[BatchTiming], first: Sequence[BatchTiming], alone: Sequence[IdleLatencies]
+) -> Found:
     """NodeFigures by name. first: the turns of the node with one process."""
     pairs, rates = list(zip(own, first, strict=True)), [*map(messages_per_second, own)]
     return side_figures(name, own) | {
         "slowest_messages_per_second": min(rates),
         "fastest_messages_per_second": max(rates),
-        "rate": ratio_of(pairs, messages_per_second),
-        "busiest": ratio_of(pairs, busiest_process),
+        "rate": summarize_ratios(pairs, messages_per_second),
+        "busiest": summarize_ratios(pairs, busiest_cpu_seconds),
         "answer_alone": _waits([seconds for turn in alone for seconds in turn["answers"]]),
         "result_alone": _waits([seconds for turn in alone for seconds in turn["results"]]),
     }
@@ -128,7 +132,7 @@ def print_processes_report(report: ProcessesReport, console: Console) -> None:
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     each = f"{report.messages_per_run} messages with {report.funds_per_message} funds"
     title = f"{report.runs} rounds of {each}, on {report.processors} cores"
-    found = table(title, "median (lowest to highest)", *(node.name for node in report.nodes))
+    found = build_table(title, "median (lowest to highest)", *(node.name for node in report.nodes))
 
     found.add_row("messages a second", *map(_rates, report.nodes))
     found.add_row("the same, to 1 process", *(_ratio(node.rate) for node in report.nodes))
@@ -151,7 +155,7 @@ def print_processes_report(report: ProcessesReport, console: Console) -> None:
 
 def _rates(node: NodeFigures) -> str:
     lowest, highest = node.slowest_messages_per_second, node.fastest_messages_per_second
-    return f"{figure(node.messages_per_second)} ({figure(lowest)} to {figure(highest)})"
+    return f"{format_figure(node.messages_per_second)} ({format_figure(lowest)} to {format_figure(highest)})"
 
 
 def _ratio(ratio: RatioFigures) -> str:
@@ -159,8 +163,10 @@ def _ratio(ratio: RatioFigures) -> str:
 
 
 def _time(node: NodeFigures, name: str) -> str:
-    return next((figure(one.processor_microseconds) for one in node.processes if one.name == name), "-")
+    return next(
+        (format_figure(one.processor_microseconds) for one in node.processes if one.name == name), "-"
+    )
 
 
 def _wait(wait: WaitFigures) -> str:
-    return f"{figure(wait.median_milliseconds)} ({figure(wait.p99_milliseconds)})"
+    return f"{format_figure(wait.median_milliseconds)} ({format_figure(wait.p99_milliseconds)})"

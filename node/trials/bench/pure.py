@@ -12,17 +12,17 @@ from itertools import count
 
 from adapters.link import Arrival
 from node.clients.client import Client
-from node.clients.code_lookup import Directory
-from node.clients.parsing import Parser, Ready
-from node.contracts.attestation import attestation, read_attestation
+from node.clients.code_lookup import MasterDataIndex
+from node.clients.parsing import MessageParser, ParsedSubmission
+from node.contracts.attestation import build_attestation, read_attestation
 from node.contracts.identity import contract_id
 from node.ledger.block import Block, open_block, sign_block
 from node.ledger.entry import SealedEntry, decode_entry, encode_entry
 from node.ledger.tree import append, entry_leaf, memory_tree, root
-from node.register.register import Register
-from node.sealing.sealing import DaySecret, new_secret, open_sealed, seal
-from node.trials.bench.limits import seconds_each
-from node.trials.bench.scene import SP, BenchNetwork, clients_of
+from node.register.state import NetworkState
+from node.sealing.cipher import DaySecret, decrypt_entry, encrypt_entry, new_secret
+from node.trials.bench.limits import time_per_item
+from node.trials.bench.scene import SP, BenchNetwork, build_clients
 
 BATCH = 100
 DAY = datetime.date(2026, 11, 20)  # of the messages
@@ -46,7 +46,7 @@ SUMS = {
 
 
 @dataclass(frozen=True, slots=True)
-class Sealing:
+class SealingSample:
     """Plaintexts of one relationship for the benchmark to seal, with a secret that is on no ledger."""
 
     scene: BenchNetwork
@@ -55,10 +55,10 @@ class Sealing:
 
     def entries(self) -> list[bytes]:
         """Seal the plaintexts afresh, and return the encoded ledger entries."""
-        return [encode_entry(seal(self.secret, SP, plaintext)) for plaintext in self.plaintexts]
+        return [encode_entry(encrypt_entry(self.secret, SP, plaintext)) for plaintext in self.plaintexts]
 
 
-def reading_seconds(clients: dict[str, Client], arrivals: Sequence[Arrival]) -> float:
+def time_parsing(clients: dict[str, Client], arrivals: Sequence[Arrival]) -> float:
     """Return the CPU seconds per message from native text to validated canonical messages."""
 
     def work() -> None:
@@ -69,26 +69,26 @@ def reading_seconds(clients: dict[str, Client], arrivals: Sequence[Arrival]) -> 
             said = client.read(decoded.message, (decoded,), given)
             assert said.messages, said.problems
 
-    return seconds_each(work, len(arrivals))
+    return time_per_item(work, len(arrivals))
 
 
-def sealing(scene: BenchNetwork, arrivals: Sequence[Arrival]) -> Sealing:
+def build_sealing_sample(scene: BenchNetwork, arrivals: Sequence[Arrival]) -> SealingSample:
     """Parse `arrivals` into canonical plaintexts, and create a day secret to seal them with."""
-    parser, clients = Parser(Directory(scene.network)), clients_of(scene)
+    parser, clients = MessageParser(MasterDataIndex(scene.network)), build_clients(scene)
     items = [parser.items(clients[a.client], "0" * 64, a.raw)[0] for a in arrivals]
-    ready = [item for item in items if isinstance(item, Ready)]
+    ready = [item for item in items if isinstance(item, ParsedSubmission)]
     secret = new_secret(scene.network.id, *ready[0].parties, DAY)
-    return Sealing(scene, secret, [item.plaintext for item in ready])
+    return SealingSample(scene, secret, [item.plaintext for item in ready])
 
 
-def part_seconds(of: Sealing, parts: Sequence[str] = tuple(PARTS)) -> dict[str, float]:
+def time_parts(of: SealingSample, parts: Sequence[str] = tuple(PARTS)) -> dict[str, float]:
     """Measure the CPU seconds per entry of each step in `parts`. of: at most one block of entries."""
     with closing(memory_tree()) as tree:
         work = _cryptography(of) | _tree(of, partial(append, tree), partial(root, tree)) | _attesting(of)
-        return {part: seconds_each(work[part], len(of.plaintexts)) for part in parts}
+        return {part: time_per_item(work[part], len(of.plaintexts)) for part in parts}
 
 
-def _cryptography(of: Sealing) -> dict[str, Callable[[], object]]:
+def _cryptography(of: SealingSample) -> dict[str, Callable[[], object]]:
     network, key = of.scene.network, of.scene.ring.keys.signing
     block = Block(1, network.id, SP, 1, 0, tuple(of.entries()))
     raw = sign_block(block, key)
@@ -98,7 +98,7 @@ def _cryptography(of: Sealing) -> dict[str, Callable[[], object]]:
         for entry, plaintext in zip(block.entries, of.plaintexts, strict=True):
             sealed = decode_entry(entry)
             assert isinstance(sealed, SealedEntry)
-            assert open_sealed(sealed, of.secret, SP) == plaintext
+            assert decrypt_entry(sealed, of.secret, SP) == plaintext
 
     return {
         "seal": of.entries,
@@ -109,7 +109,7 @@ def _cryptography(of: Sealing) -> dict[str, Callable[[], object]]:
 
 
 def _tree(
-    of: Sealing, append_to: Callable[[int, list[bytes]], int], root_of: Callable[[int], bytes]
+    of: SealingSample, append_to: Callable[[int, list[bytes]], int], root_of: Callable[[int], bytes]
 ) -> dict[str, Callable[[], object]]:
     """As a replica does it for each block; the tree grows by a batch each time."""
     entries, numbers = of.entries(), count(1)
@@ -123,13 +123,13 @@ def _tree(
     return {"tree": grow}
 
 
-def _attesting(of: Sealing) -> dict[str, Callable[[], object]]:
+def _attesting(of: SealingSample) -> dict[str, Callable[[], object]]:
     secret, contract = of.secret, contract_id(of.scene.network.first_contract)
     keys = {lei: own.signing for lei, own in of.scene.ring.keys.institutions.items()}
-    register = Register(of.scene.network)
+    register = NetworkState(of.scene.network)
     items = [(position, f"{position:064x}") for position in range(len(of.plaintexts))]
-    said = attestation(contract, items, secret, SP, keys)
+    said = build_attestation(contract, items, secret, SP, keys)
     return {
-        "attest": lambda: attestation(contract, items, secret, SP, keys),
+        "attest": lambda: build_attestation(contract, items, secret, SP, keys),
         "check": lambda: read_attestation(said, secret, SP, len(items), register),
     }

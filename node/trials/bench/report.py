@@ -77,7 +77,7 @@ def process_figures(seconds: Mapping[str, float], plain: float) -> tuple[Process
     )
 
 
-class EndToEnd(BenchFigures):
+class EndToEndFigures(BenchFigures):
     """A node's throughput from raw FIX to native result. spread: fastest less slowest run, of the median."""
 
     end_to_end_messages_per_second: float
@@ -89,7 +89,7 @@ class EndToEnd(BenchFigures):
     end_to_end_entries_per_block: float
 
 
-class Shares(BenchFigures):
+class StepShares(BenchFigures):
     """Each processing step's share of a message's CPU time, and that time."""
 
     share_of_raw_store_percent: float
@@ -120,7 +120,7 @@ class Shares(BenchFigures):
     publish_and_read_back_of_time_percent: float
 
 
-class Limits(BenchFigures):
+class BaselineFigures(BenchFigures):
     """The speeds of plain quickfix, NATS and SQLite, and of isolated steps, measured in the same run."""
 
     plain_quickfix_parse_messages_per_second: float
@@ -133,7 +133,7 @@ class Limits(BenchFigures):
     plain_sqlite_in_groups_messages_per_second: float
 
 
-class Ratios(BenchFigures):
+class BaselineRatios(BenchFigures):
     """Yakujo's figures as ratios to the plain quickfix, NATS and SQLite baselines."""
 
     fix_to_canonical_to_plain_quickfix_ratio: float
@@ -144,7 +144,7 @@ class Ratios(BenchFigures):
     end_to_end_to_plain_sqlite_in_groups_ratio: float
 
 
-class BenchReport(Ratios, Limits, Shares, EndToEnd):
+class BenchReport(BaselineRatios, BaselineFigures, StepShares, EndToEndFigures):
     """The whole-node benchmark's report. measured, not_measured: what it covers and leaves out."""
 
     measured: str
@@ -169,28 +169,30 @@ def print_report(report: BenchReport, console: Console) -> None:
 
 def _end_to_end(report: BenchReport) -> Table:
     runs = f"{report.runs} runs of {report.messages_per_run} messages with {report.funds_per_message} funds"
-    found = table(f"End to end: {runs}", "", "figure")
+    found = build_table(f"End to end: {runs}", "", "figure")
     slowest, fastest = (
         report.end_to_end_slowest_messages_per_second,
         report.end_to_end_fastest_messages_per_second,
     )
-    found.add_row("messages per second, median", figure(report.end_to_end_messages_per_second))
-    found.add_row("slowest and fastest run", f"{figure(slowest)} to {figure(fastest)}")
+    found.add_row("messages per second, median", format_figure(report.end_to_end_messages_per_second))
+    found.add_row("slowest and fastest run", f"{format_figure(slowest)} to {format_figure(fastest)}")
     found.add_row("spread", f"{report.end_to_end_spread_percent:.0f} %")
     for one in report.processes:
-        took = f"{figure(one.processor_microseconds)} ({one.to_plain_quickfix_ratio:.1f} times QuickFIX)"
+        took = (
+            f"{format_figure(one.processor_microseconds)} ({one.to_plain_quickfix_ratio:.1f} times QuickFIX)"
+        )
         found.add_row(f"processor time of a message, µs: {one.name}", took)
-    found.add_row("messages in a block, mean", figure(report.end_to_end_messages_per_block))
-    found.add_row("entries in a block, mean", figure(report.end_to_end_entries_per_block))
+    found.add_row("messages in a block, mean", format_figure(report.end_to_end_messages_per_block))
+    found.add_row("entries in a block, mean", format_figure(report.end_to_end_entries_per_block))
     return found
 
 
 def _steps(report: BenchReport) -> Table:
-    found = table("Processor time by step, in a run of its own with timing", "step", "share", "µs")
+    found = build_table("Processor time by step, in a run of its own with timing", "step", "share", "µs")
     for step, text in STEPS.items():
         share = getattr(report, f"share_of_{step}_percent")
         took = share / 100 * report.timed_processor_microseconds
-        found.add_row(text, f"{share:.1f} %", figure(took))
+        found.add_row(text, f"{share:.1f} %", format_figure(took))
     took = report.publish_and_read_back_milliseconds
     waiting = f"a block is under way, {took:.0f} ms each; other work goes on meanwhile"
     found.add_row(waiting, f"{report.publish_and_read_back_of_time_percent:.0f} % of the time", "")
@@ -198,21 +200,21 @@ def _steps(report: BenchReport) -> Table:
 
 
 def _limits(report: BenchReport) -> Table:
-    return _all(report, Limits, "Limits, measured in the same run")
+    return _all(report, BaselineFigures, "Limits, measured in the same run")
 
 
 def _ratios(report: BenchReport) -> Table:
-    return _all(report, Ratios, "Ratios")
+    return _all(report, BaselineRatios, "Ratios")
 
 
 def _all(report: BenchReport, part: type[BenchFigures], title: str) -> Table:
-    found = table(title, "", "figure")
+    found = build_table(title, "", "figure")
     for name in part.model_fields:
-        found.add_row(name.replace("_", " "), figure(getattr(report, name)))
+        found.add_row(name.replace("_", " "), format_figure(getattr(report, name)))
     return found
 
 
-def table(title: str, first: str, *others: str) -> Table:
+def build_table(title: str, first: str, *others: str) -> Table:
     """Build an empty console table whose columns after the first are right-aligned for numbers."""
     made = Table(title=title, title_justify="left")
     made.add_column(first)
@@ -221,6 +223,6 @@ def table(title: str, first: str, *others: str) -> Table:
     return made
 
 
-def figure(value: float) -> str:
+def format_figure(value: float) -> str:
     """Format a number with three significant digits, or from 100 on as an integer with separators."""
     return f"{value:.3g}" if abs(value) < ROUND_FROM else f"{value:,.0f}"

@@ -12,8 +12,8 @@ from typing import Any
 
 from stdnum.iso7064 import mod_97_10
 
-from adapters.format import Decoded, Fields
-from adapters.formats.fix.dictionary import installed, load
+from adapters.format import Fields, NativeMessage
+from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.formats.fix.format import FixFormat
 from adapters.link import Arrival
 from adapters.links.fix.settings import FixLinkSettings
@@ -23,7 +23,7 @@ from node.keys.identity import create_identity
 from node.keys.keyring import KeyRing
 from node.network.network_file import Network
 from node.setup.cards import make_member
-from node.setup.founding import found_alone
+from node.setup.genesis import create_signed_network
 from node.setup.settings import ClientSettings, ExternalLedger, NodeSettings
 
 SP = "sp1"
@@ -66,7 +66,7 @@ def make_scene(folder: Path, members: int, funds: int = FUNDS, investors: int = 
     identities = [create_identity(folder / lei, lei, None) for lei in leis]
     keys = {name: load_keys(folder / name / "keys", None) for name in names}
     founders = {name: own.signing for name, own in keys.items()}
-    network = found_alone(_plan(members, funds, sides), cards, identities, founders)
+    network = create_signed_network(_plan(members, funds, sides), cards, identities, founders)
     return BenchNetwork(network, KeyRing(keys[SP]), tuple(map(_client, sides)))
 
 
@@ -76,7 +76,7 @@ def settings_of(scene: BenchNetwork, folder: Path) -> NodeSettings:
     return NodeSettings(sp=SP, data_folder=folder / SP, ledger=unused, clients=scene.clients, processes=1)
 
 
-def clients_of(scene: BenchNetwork) -> dict[str, Client]:
+def build_clients(scene: BenchNetwork) -> dict[str, Client]:
     """Build the benchmark network's clients as a node would, by name."""
     return {settings.name: Client(settings, scene.network, None) for settings in scene.clients}
 
@@ -120,7 +120,7 @@ class Messages:
     """A generator of FIX message pairs with unique references. funds: per trade. investors: in rotation."""
 
     def __init__(self, funds: int = FUNDS, investors: int = 1) -> None:
-        self._format = FixFormat(load(installed()))
+        self._format = FixFormat(load(get_installed_path()))
         self._number = 0
         self._funds = funds
         self._investors = _INVESTORS[:investors]
@@ -144,7 +144,7 @@ class Messages:
             assert isinstance(funds, list), "as _trade has it"
             fields["78"] = [{**fund, "12": "1"} for fund in funds]
         fields["755" if kind == "AS" else "70"] = f"{client[0].upper()}{number:08}"
-        message = Decoded(kind, self._format.ordered(kind, fields))
+        message = NativeMessage(kind, self._format.sort_fields(kind, fields))
         return Arrival(client, f"bench/{number}", self._format.encode([message]))
 
 

@@ -4,13 +4,13 @@ from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
 from pathlib import Path
 
-from node.nats.config import ServerSettings
+from node.nats.config import NatsServerSettings
 from node.nats.jetstream import JetStreamLedger, LedgerSettings
 from node.nats.server import EmbeddedServer
 from node.setup.data_folder import STREAM
 from node.store.store import STORE_FILE, Store
 from node.trials.bench.scene import SP
-from node.trials.ports import ports_in_a_row
+from node.trials.ports import claim_ports
 
 _CLUSTER_SECRET = "only-for-a-trial-network"  # noqa: S105 - guards a cluster on loopback that lives for a minute
 
@@ -18,11 +18,11 @@ _CLUSTER_SECRET = "only-for-a-trial-network"  # noqa: S105 - guards a cluster on
 @asynccontextmanager
 async def servers(folder: Path, members: int) -> AsyncIterator[EmbeddedServer]:
     """Run one nats-server per member below `folder`, and yield that of the benchmarked node."""
-    ports = ports_in_a_row(3 * members)
+    ports = claim_ports(3 * members)
     routes = [f"127.0.0.1:{port}" for port in ports[2::3]]
     made = [
         EmbeddedServer(
-            ServerSettings(
+            NatsServerSettings(
                 name=f"sp{number + 1}",
                 directory=folder / f"sp{number + 1}" / "nats",
                 client_port=ports[3 * number],

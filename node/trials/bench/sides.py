@@ -13,9 +13,9 @@ from pathlib import Path
 from statistics import median
 from typing import Any, NamedTuple
 
-from node.inspection.processes import WRITER, kind_of, numbered
+from node.inspection.processes import WRITER, classify_process, format_process_name
 from node.trials.bench import one_node
-from node.trials.bench.one_node import NODE, Turn
+from node.trials.bench.one_node import NODE, BatchTiming
 from node.trials.bench.report import BenchFigures, ProcessFigures, process_figures
 from node.trials.demo import DemoError
 
@@ -27,11 +27,11 @@ STOP_SECONDS_MAX = 600.0  # a full store is read once more when it is closed
 
 Progress = Callable[[str], None]
 Found = dict[str, Any]
-Node = Callable[[str], Any]
+NodeDriver = Callable[[str], Any]
 """A function that sends a command line to a node (node.trials.bench.one_node) and returns its response."""
 
 
-class Side(NamedTuple):
+class BenchNodeSpec(NamedTuple):
     """The setup of one node to compare. older: messages preloaded. investors: its broker's clients."""
 
     name: str
@@ -59,9 +59,9 @@ class RatioFigures(BenchFigures):
 
 
 @contextmanager
-def nodes_of(
-    folder: Path, sides: Sequence[Side], funds: int, progress: Progress, *, quick: bool
-) -> Iterator[list[Node]]:
+def start_nodes(
+    folder: Path, sides: Sequence[BenchNodeSpec], funds: int, progress: Progress, *, quick: bool
+) -> Iterator[list[NodeDriver]]:
     """Start and warm up one node for each of `sides`, and stop them when the context ends."""
     with ExitStack() as stack:
         nodes = []
@@ -73,14 +73,14 @@ def nodes_of(
         yield nodes
 
 
-def in_order(nodes: Sequence[Node], number: int, line: str) -> tuple[Any, ...]:
+def run_round(nodes: Sequence[NodeDriver], number: int, line: str) -> tuple[Any, ...]:
     """Send `line` to each node in turn, backwards in odd rounds; return the responses in node order."""
     backwards = -1 if number % 2 else 1
     return tuple([node(line) for node in nodes[::backwards]][::backwards])
 
 
 @contextmanager
-def _node(folder: Path, side: Side, funds: int) -> Iterator[Node]:
+def _node(folder: Path, side: BenchNodeSpec, funds: int) -> Iterator[NodeDriver]:
     folder.mkdir()
     sizes = map(str, (funds, side.older, side.processes, side.investors))
     command = [str(side.python), "-P", one_node.__file__, str(folder), *sizes]
@@ -116,7 +116,7 @@ def _node(folder: Path, side: Side, funds: int) -> Iterator[Node]:
                 process.kill()
 
 
-def side_figures(name: str, turns: Sequence[Turn]) -> Found:
+def side_figures(name: str, turns: Sequence[BatchTiming]) -> Found:
     """Summarize a node's rounds as the fields of SideFigures."""
     each = defaultdict[str, list[float]](list)
     for turn in turns:
@@ -136,25 +136,27 @@ def _process(name: str) -> str:
     if name == NODE:
         return WRITER
     program, _, number = name.partition(" ")
-    return numbered(kind_of([program]), int(number or 1))
+    return format_process_name(classify_process([program]), int(number or 1))
 
 
-def ratio_of(turns: Sequence[tuple[Turn, Turn]], of: Callable[[Turn], float]) -> Found:
+def summarize_ratios(
+    turns: Sequence[tuple[BatchTiming, BatchTiming]], of: Callable[[BatchTiming], float]
+) -> Found:
     """Return the fields of RatioFigures for the figure `of`, from two nodes' paired rounds."""
     ratios = [of(own) / of(other) for own, other in turns]
     return {"median_ratio": median(ratios), "lowest_ratio": min(ratios), "highest_ratio": max(ratios)}
 
 
-def all_processes(turn: Turn) -> float:
+def total_cpu_seconds(turn: BatchTiming) -> float:
     """Return a round's CPU seconds per message, summed over all of the node's processes."""
     return sum(turn["processor"].values()) / turn["messages"]
 
 
-def busiest_process(turn: Turn) -> float:
+def busiest_cpu_seconds(turn: BatchTiming) -> float:
     """Return a round's CPU seconds per message in the node's busiest process."""
     return max(turn["processor"].values()) / turn["messages"]
 
 
-def messages_per_second(turn: Turn) -> float:
+def messages_per_second(turn: BatchTiming) -> float:
     """Return a round's messages per second of elapsed time."""
     return turn["messages"] / turn["seconds"]

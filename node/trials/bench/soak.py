@@ -10,14 +10,21 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-from node.trials.bench.soak_report import WINDOW_SHARE, SoakOptions, columns, compared, heading, line
-from node.trials.bench.soak_samples import Sample, Sampler
-from node.trials.demo import end_on_signals
-from node.trials.demo.market import EVERY_GUEST, plan
-from node.trials.demo.preparing import prepare
-from node.trials.demo.programme import endless
+from node.trials.bench.soak_report import (
+    WINDOW_SHARE,
+    SoakOptions,
+    compare_windows,
+    flatten_sample,
+    format_sample,
+    progress_heading,
+)
+from node.trials.bench.soak_samples import SoakSample, SoakSampler
+from node.trials.demo import cancel_on_signals
+from node.trials.demo.market import ALL_EXTRA_MANAGERS, build_network_plan
+from node.trials.demo.provider_setup import prepare_providers
+from node.trials.demo.runner import Demo
 from node.trials.demo.scenario import Scenario
-from node.trials.demo.stage import Demo
+from node.trials.demo.scenario_builder import generate_blocks
 
 WARM_UP_TRADES: Final = 800
 """The trades before measuring starts, while the nodes' store caches fill, up to 64 MiB each."""
@@ -35,18 +42,18 @@ MEASURED: Final = (
 Progress = Callable[[str], None]
 
 
-async def measured_soak(
-    folder: Path, options: SoakOptions, progress: Callable[[str], None]
-) -> dict[str, Any]:
+async def measure_soak(folder: Path, options: SoakOptions, progress: Callable[[str], None]) -> dict[str, Any]:
     """Run the soak test, and return its report's fields except the total duration."""
-    end_on_signals()
+    cancel_on_signals()
     minutes, warm_up = options.minutes, WARM_UP_TRADES
     if options.quick:
         minutes, warm_up = QUICK_MINUTES, QUICK_TRADES
     progress("starting three nodes and their clients")
-    prepared = partial(prepare, planned=plan(EVERY_GUEST), also=EVERY_GUEST)
-    async with Demo(Scenario(()), folder, prepared, guests=EVERY_GUEST) as demo:
-        trading = Trading(demo, options)
+    prepared = partial(
+        prepare_providers, planned=build_network_plan(ALL_EXTRA_MANAGERS), also=ALL_EXTRA_MANAGERS
+    )
+    async with Demo(Scenario(()), folder, prepared, guests=ALL_EXTRA_MANAGERS) as demo:
+        trading = SteadyLoad(demo, options)
         async with asyncio.TaskGroup() as group:
             load = group.create_task(trading.run(warm_up), name="trading")
             progress(f"warm-up: {warm_up} trades, {WARM_UP_PER_SECOND:g} a second")
@@ -55,9 +62,9 @@ async def measured_soak(
             trading.is_over = True
             await load
         progress("waiting for the last answers")
-        await demo.settle()
+        await demo.wait_until_idle()
         deviations = await asyncio.to_thread(demo.deviations)
-    found = tuple(compared(samples))
+    found = tuple(compare_windows(samples))
     return {
         "measured": f"{MEASURED}; {options.trades_per_second:g} trades a second for {minutes:g}"
         f" minutes, after {warm_up} trades to warm up",
@@ -70,7 +77,7 @@ async def measured_soak(
     }
 
 
-class Trading:
+class SteadyLoad:
     """A load generator that starts trades at a steady rate, without waiting for earlier answers."""
 
     def __init__(self, demo: Demo, options: SoakOptions) -> None:
@@ -78,7 +85,7 @@ class Trading:
         self.is_warm = asyncio.Event()
         self.is_over = False
         self._options = options
-        self._blocks = endless(options.seed, EVERY_GUEST)
+        self._blocks = generate_blocks(options.seed, ALL_EXTRA_MANAGERS)
 
     async def run(self, warm_up: int) -> None:
         """Send trades until `is_over`, resuming after any earlier run; the first `warm_up` go faster."""
@@ -87,7 +94,7 @@ class Trading:
         async with asyncio.TaskGroup() as group:
             for block in self._blocks:
                 if block.number == warm_up + 1:
-                    await self.demo.settle()  # a busy machine may have fallen behind
+                    await self.demo.wait_until_idle()  # a busy machine may have fallen behind
                     self.is_warm.set()
                     due = loop.time()
                 due += 1 / (self._options.trades_per_second if self.is_warm.is_set() else WARM_UP_PER_SECOND)
@@ -99,26 +106,26 @@ class Trading:
 
 
 async def _samples(
-    trading: Trading, minutes: float, file: Path | None, progress: Progress
-) -> AsyncIterator[Sample]:
+    trading: SteadyLoad, minutes: float, file: Path | None, progress: Progress
+) -> AsyncIterator[SoakSample]:
     """A sample for every minute; more often where the whole is short."""
     demo, loop = trading.demo, asyncio.get_running_loop()
-    sampler = Sampler(tuple(demo.providers.values()))
+    sampler = SoakSampler(tuple(demo.providers.values()))
     await asyncio.to_thread(sampler.sample, 0)  # what has been until now does not count
-    for text in heading():
+    for text in progress_heading():
         progress(text)
     seconds = min(SAMPLE_SECONDS, 60 * minutes / SAMPLES_MIN)
     began, before = loop.time(), demo.trades
     names: tuple[str, ...] = ()
     for number in range(1, round(60 * minutes / seconds) + 1):
         while (left := began + number * seconds - loop.time()) > 0:
-            sampler.do_work()
+            sampler.calibrate()
             await asyncio.sleep(min(left, WORK_EVERY_SECONDS))
-        demo.listen()
+        demo.collect_answers()
         sample = await asyncio.to_thread(sampler.sample, demo.trades - before)
         before = demo.trades
-        progress(line(sample))
-        row = dict(columns(sample))
+        progress(format_sample(sample))
+        row = dict(flatten_sample(sample))
         names = names or tuple(row)
         if file is not None:
             _keep(file, names, row, is_first=number == 1)

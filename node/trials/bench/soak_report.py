@@ -8,8 +8,8 @@ from typing import Annotated, Final
 from pydantic import Field
 from rich.console import Console
 
-from node.trials.bench.report import BenchFigures, figure, table
-from node.trials.bench.soak_samples import Sample
+from node.trials.bench.report import BenchFigures, build_table, format_figure
+from node.trials.bench.soak_samples import SoakSample
 
 WINDOW_SHARE: Final = 6  # the first and last ten minutes of an hour
 MEMORY_TIMES_MAX: Final = 1.1
@@ -40,7 +40,7 @@ class SoakOptions(BenchFigures):
     quick: bool = False
 
 
-class Compared(BenchFigures):
+class SoakComparison(BenchFigures):
     """One metric's median in the first and in the last minutes of a soak test.
 
     is_alike: the last value has not grown beyond its tolerance.
@@ -58,27 +58,29 @@ class SoakReport(BenchFigures):
     measured: str
     trades: int
     window_minutes: float
-    compared: tuple[Compared, ...]
+    compared: tuple[SoakComparison, ...]
     deviations: tuple[str, ...]
     is_alike: bool
-    samples: tuple[Sample, ...]
+    samples: tuple[SoakSample, ...]
     seconds: float
 
     @property
-    def is_sound(self) -> bool:
+    def has_passed(self) -> bool:
         """Whether no metric grew beyond its tolerance, and every message was answered as expected."""
         return self.is_alike and not self.deviations
 
 
-def compared(samples: Sequence[Sample]) -> Iterator[Compared]:
+def compare_windows(samples: Sequence[SoakSample]) -> Iterator[SoakComparison]:
     """Compare each metric's median in the last minutes of a soak test with that in the first."""
     size = max(1, len(samples) // WINDOW_SHARE)
     told = [sample for sample in samples if sample.result.count] or samples
     windows = told[:size], told[-size:]
 
-    def one(name: str, value: Callable[[Sample], float], times: float, more: float = 0.0) -> Compared:
+    def one(
+        name: str, value: Callable[[SoakSample], float], times: float, more: float = 0.0
+    ) -> SoakComparison:
         first, last = (median(map(value, window)) for window in windows)
-        return Compared(name=name, first=first, last=last, is_alike=last <= first * times + more)
+        return SoakComparison(name=name, first=first, last=last, is_alike=last <= first * times + more)
 
     for name in dict.fromkeys(process.name for sample in samples for process in sample.processes):
         yield one(f"memory of {name}, MB", _memory(name), MEMORY_TIMES_MAX, MEMORY_MEGABYTES_MORE)
@@ -90,25 +92,25 @@ def compared(samples: Sequence[Sample]) -> Iterator[Compared]:
             yield one(f"{words}, {key}, by work", _by_work(name, f"{key}_milliseconds"), times)
 
 
-def _memory(name: str) -> Callable[[Sample], float]:
+def _memory(name: str) -> Callable[[SoakSample], float]:
     return lambda sample: sum(one.memory_megabytes for one in sample.processes if one.name == name)
 
 
-def _processor(sample: Sample) -> float:
+def _processor(sample: SoakSample) -> float:
     return sample.processor_milliseconds / max(1, sample.trades) / sample.work_processor_milliseconds
 
 
-def _by_work(name: str, key: str) -> Callable[[Sample], float]:
+def _by_work(name: str, key: str) -> Callable[[SoakSample], float]:
     """Return a latency as a multiple of the fixed calibration work's time; other programs slow both."""
     return lambda sample: float(getattr(getattr(sample, name), key)) / sample.work_milliseconds
 
 
-def heading() -> Iterable[str]:
+def progress_heading() -> Iterable[str]:
     """Return the column headings of the soak test's progress lines."""
     return _HEADING
 
 
-def line(sample: Sample) -> str:
+def format_sample(sample: SoakSample) -> str:
     """Format a sample as one progress line of the soak test."""
     first, result = sample.first_answer, sample.result
     return (
@@ -120,7 +122,7 @@ def line(sample: Sample) -> str:
     )
 
 
-def columns(sample: Sample) -> Iterator[tuple[str, object]]:
+def flatten_sample(sample: SoakSample) -> Iterator[tuple[str, object]]:
     """Yield a sample's column names and values for the soak test's CSV table."""
     for name, value in sample.model_dump().items():
         if isinstance(value, dict):
@@ -136,9 +138,11 @@ def print_soak_report(report: SoakReport, console: Console) -> None:
     """Print the soak test's first and last minutes side by side, and any unexpected answers."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     title = f"The first and the last {report.window_minutes:g} minutes; medians of their samples"
-    found = table(title, "", "first", "last", "alike")
+    found = build_table(title, "", "first", "last", "alike")
     for one in report.compared:
-        found.add_row(one.name, figure(one.first), figure(one.last), "yes" if one.is_alike else "NO")
+        found.add_row(
+            one.name, format_figure(one.first), format_figure(one.last), "yes" if one.is_alike else "NO"
+        )
     console.print(found)
     console.print(
         "By work: as a multiple of the time that the work of a fixed size took meanwhile. Other programs slow"

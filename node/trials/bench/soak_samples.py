@@ -16,10 +16,10 @@ from typing import Final
 
 import psutil
 
-from node.inspection.processes import kind_of
-from node.store.store import each, read_store
+from node.inspection.processes import classify_process
+from node.store.store import fetch_all, read_store
 from node.trials.bench.report import BenchFigures
-from node.trials.demo.providers import Provider
+from node.trials.demo.providers import DemoProvider
 
 WORK_STEPS: Final = 200_000
 MEGABYTE: Final = 1_000_000
@@ -35,7 +35,7 @@ class ProcessSample(BenchFigures):
     processor_seconds: float
 
 
-class Latency(BenchFigures):
+class LatencySummary(BenchFigures):
     """The count, median and 99th percentile of the answer latencies in a soak sample."""
 
     count: int
@@ -43,7 +43,7 @@ class Latency(BenchFigures):
     p99_milliseconds: float
 
 
-class Sample(BenchFigures):
+class SoakSample(BenchFigures):
     """The soak test's measurements for the interval since the previous sample.
 
     first_answer: from a message's arrival to its first answer. result: from the arrival that completes a
@@ -53,8 +53,8 @@ class Sample(BenchFigures):
 
     minutes: float
     trades: int
-    first_answer: Latency
-    result: Latency
+    first_answer: LatencySummary
+    result: LatencySummary
     work_milliseconds: float
     work_processor_milliseconds: float
     processor_milliseconds: float
@@ -64,10 +64,10 @@ class Sample(BenchFigures):
 
 
 @dataclass(slots=True)
-class Sampler:
+class SoakSampler:
     """A collector of resource and latency samples from the soak test's running nodes."""
 
-    providers: Iterable[Provider]
+    providers: Iterable[DemoProvider]
     began: float = field(default_factory=time.time)
     work: list[tuple[float, float]] = field(default_factory=list)
     _since: float = field(default_factory=time.time)
@@ -75,23 +75,23 @@ class Sampler:
     _caused: dict[int, int] = field(default_factory=dict)
     _processor: dict[tuple[str, int], float] = field(default_factory=dict)
 
-    def do_work(self) -> None:
+    def calibrate(self) -> None:
         """Run a fixed-size loop and record its duration, as a measure of the machine's load."""
         began, processor, total = time.perf_counter(), time.thread_time(), 0
         for number in range(WORK_STEPS):
             total += number & 7
         self.work.append((time.perf_counter() - began, time.thread_time() - processor))
 
-    def sample(self, trades: int) -> Sample:
+    def sample(self, trades: int) -> SoakSample:
         """Take a sample for the interval since the last one. trades: the number started in it."""
         since, self._since = self._since, time.time()
         window = round(since * MICROSECONDS), round(self._since * MICROSECONDS)
         first, results = self._latencies(window)
         if not self.work:
-            self.do_work()
+            self.calibrate()
         work, self.work = self.work, []
         processes = tuple(self._processes())
-        return Sample(
+        return SoakSample(
             minutes=round((self._since - self.began) / 60, 2),
             trades=trades,
             first_answer=_latency(first),
@@ -111,7 +111,7 @@ class Sampler:
             daemon = psutil.Process(provider.pid)
             for process in (daemon, *daemon.children(recursive=True)):
                 with suppress(psutil.NoSuchProcess):
-                    kind = "daemon" if process is daemon else kind_of(process.cmdline())
+                    kind = "daemon" if process is daemon else classify_process(process.cmdline())
                     yield self._process(f"{provider.sp} {kind}", process)
 
     def _process(self, name: str, process: psutil.Process) -> ProcessSample:
@@ -135,7 +135,7 @@ class Sampler:
                 marks = self._seen.setdefault(provider.sp, [(0, 0)])
                 first += _first_answers(connection, marks[0][0], window)
                 self._caused |= _caused(connection, marks[0][0], provider.sp)
-                told += _told(connection, marks[0][1], window)
+                told += _result_deliveries(connection, marks[0][1], window)
                 self._seen[provider.sp] = [*marks[-1:], _newest(connection)]
         return first, [delivered - self._caused[at] for at, delivered in told if at in self._caused]
 
@@ -146,7 +146,7 @@ def _first_answers(connection: sqlite3.Connection, raw: int, window: tuple[int, 
         " JOIN delivery USING (source, client) WHERE raw.id > ? AND delivery.kind <> 'copy'"
         " GROUP BY raw.id HAVING MIN(delivery.delivered) >= ? AND MIN(delivery.delivered) < ?"
     )
-    return [row[0] for row in each(connection, query, raw, *window)]
+    return [row[0] for row in fetch_all(connection, query, raw, *window)]
 
 
 def _caused(connection: sqlite3.Connection, raw: int, sp: str) -> dict[int, int]:
@@ -155,28 +155,30 @@ def _caused(connection: sqlite3.Connection, raw: int, sp: str) -> dict[int, int]
         "SELECT said.position, raw.received FROM raw JOIN submission ON submission.raw = raw.id"
         " JOIN said ON said.source = submission.source AND said.sp = ? WHERE raw.id > ?"
     )
-    return dict(each(connection, query, sp, raw))
+    return dict(fetch_all(connection, query, sp, raw))
 
 
-def _told(connection: sqlite3.Connection, number: int, window: tuple[int, int]) -> list[tuple[int, int]]:
+def _result_deliveries(
+    connection: sqlite3.Connection, number: int, window: tuple[int, int]
+) -> list[tuple[int, int]]:
     """Return the position that caused each result, and when it was delivered."""
     query = (
         "SELECT outcome.position, delivery.delivered FROM delivery JOIN outcome"
         " ON outcome.id = delivery.outcome WHERE delivery.number > ? AND outcome.kind = 'result'"
         " AND delivery.kind <> 'copy' AND delivery.delivered >= ? AND delivery.delivered < ?"
     )
-    return [tuple(row) for row in each(connection, query, number, *window)]
+    return [tuple(row) for row in fetch_all(connection, query, number, *window)]
 
 
 def _newest(connection: sqlite3.Connection) -> tuple[int, int]:
     query = "SELECT (SELECT COALESCE(MAX(id), 0) FROM raw), (SELECT COALESCE(MAX(number), 0) FROM delivery)"
-    [(raw, number)] = each(connection, query)
+    [(raw, number)] = fetch_all(connection, query)
     return int(raw), int(number)
 
 
-def _latency(microseconds: list[int]) -> Latency:
+def _latency(microseconds: list[int]) -> LatencySummary:
     ordered = sorted(microseconds) or [0]
-    return Latency(
+    return LatencySummary(
         count=len(microseconds),
         median_milliseconds=round(median(ordered) / 1e3, 1),
         p99_milliseconds=round(ordered[math.ceil(0.99 * len(ordered)) - 1] / 1e3, 1),

@@ -11,7 +11,7 @@ from typing import Self
 from node.base.garbage_collection import rare_collections
 from node.trials.bench.market import TradeGenerator
 from node.trials.bench.matching_report import StateFigures
-from node.trials.bench.open_state import OpenState, open_state, plaintexts
+from node.trials.bench.open_state import BenchMatchingState, build_plaintexts, create_open_state
 
 
 class StateProcess:
@@ -35,7 +35,7 @@ class StateProcess:
         self._process.shutdown()
 
     def match(self, funds: int, trades: int) -> tuple[int, dict[str, float], float]:
-        """Match both sides of `trades` new trades of `funds` funds, and return what OpenState.match does.
+        """Match both sides of `trades` new trades of `funds` funds, and return what BenchMatchingState.match does.
 
         The third value is the CPU seconds that plain JSON parsing takes for the same bytes.
         """
@@ -44,19 +44,19 @@ class StateProcess:
 
 # Of the process that has the state.
 _opened = ExitStack()
-_states: list[tuple[OpenState, TradeGenerator]] = []
+_states: list[tuple[BenchMatchingState, TradeGenerator]] = []
 
 
 def _open(path: Path, funds: int) -> StateFigures:
     _opened.enter_context(rare_collections())
-    state, described = _opened.enter_context(open_state(path, funds))
+    state, described = _opened.enter_context(create_open_state(path, funds))
     _states.append((state, TradeGenerator(1)))
     return described
 
 
 def _match(funds: int, trades: int) -> tuple[int, dict[str, float], float]:
     ((state, market),) = _states
-    said = plaintexts(market, [market.trade(funds) for _ in range(trades)])
+    said = build_plaintexts(market, [market.trade(funds) for _ in range(trades)])
     matched, took = state.match(said)
     began = time.thread_time()
     for plaintext in said:

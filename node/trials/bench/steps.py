@@ -13,22 +13,22 @@ from functools import partial
 from typing import Any, TypeVar
 
 from node.clients.client import Client
-from node.contracts import attesting, submissions
-from node.contracts.answering import Answering
-from node.contracts.attesting import Attesting
-from node.contracts.deciding import Deciding
-from node.contracts.records import Records
-from node.contracts.results import Results
-from node.contracts.submissions import Submissions
-from node.inbound.intake import Inbound
-from node.inbound.processing import MessageProcessor
-from node.outbound.deliveries import Deliveries
-from node.publishing.flights import Flight, Flights
+from node.contracts import attester, submissions
+from node.contracts.attester import Attester
+from node.contracts.finality import FinalityTracker
+from node.contracts.matcher import SubmissionMatcher
+from node.contracts.outcome_reporter import OutcomeReporter
+from node.contracts.records import MatchStateCache
+from node.contracts.submissions import SubmissionProcessor
+from node.inbound.intake import MessageIntake
+from node.inbound.processor import MessageProcessor
+from node.outbound.deliveries import DeliveryRouter
+from node.publishing.block_builder import BlockBuilder, UnconfirmedBlock
 from node.publishing.outbox import Outbox
 from node.publishing.publisher import Publisher
 from node.replica import replica
-from node.replica.application import EntryApplier
-from node.replica.checkpoints import Checkpoints
+from node.replica.checkpoints import CheckpointHandler
+from node.replica.entry_applier import EntryApplier
 from node.replica.replica import Replica
 from node.store import outcome_table
 from node.store.store import Job, Store
@@ -38,38 +38,38 @@ Result = TypeVar("Result")
 # Of each class or module the functions that are timed, and the step that each is part of.
 TIMED: tuple[tuple[Any, dict[str, str]], ...] = (
     (Client, {"decode": "decode", "read": "mapping", "answer": "rendering"}),
-    (Inbound, {"_read": "canonical_bytes"}),
-    (MessageProcessor, {"keep": "outbox"}),
+    (MessageIntake, {"_read": "canonical_bytes"}),
+    (MessageProcessor, {"process_batch": "outbox"}),
     (Outbox, {"next_entries": "block_sign", "_sealed": "seal"}),
-    (Flights, {"under_way": "block_sign", "another": "block_sign"}),
+    (BlockBuilder, {"load_or_build": "block_sign", "build_next": "block_sign"}),
     (Replica, {"_apply": "archive", "_checked": "block_verify", "_state": "state_digest"}),
     (replica, {"entry_leaf": "tree", "append": "tree", "root": "tree"}),
     (EntryApplier, {"apply_block": "open"}),
-    (Submissions, {"take": "open", "_keep_decided": "contract"}),
-    (Deciding, {"decide": "state_store", "_read": "validate", "_fault": "validate"}),
-    (Deciding, {"_entry": "contract", "_decision": "contract", "_decided": "attest"}),
+    (SubmissionProcessor, {"take": "open", "_keep_decided": "contract"}),
+    (SubmissionMatcher, {"decide": "state_store", "_read": "validate", "_fault": "validate"}),
+    (SubmissionMatcher, {"_entry": "contract", "_decision": "contract", "_decided": "attest"}),
     (submissions, {"_store_references": "state_store"}),
-    (Records, {"get": "state_store", "change": "state_store", "write": "state_store"}),
+    (MatchStateCache, {"get": "state_store", "change": "state_store", "write": "state_store"}),
     (outcome_table, {"insert": "state_store", "results_at": "release"}),
-    (attesting, {"attestation": "attest"}),
-    (Attesting, {"attest": "attest"}),
-    (Results, {"decided": "attest"}),
-    (Answering, {"queue": "release"}),
-    (Results, {"attested": "compare", "_judge": "compare"}),
-    (Checkpoints, {"sign": "checkpoint", "take": "checkpoint", "finish": "checkpoint"}),
-    (Deliveries, {"queue_answer": "delivery", "note_route": "delivery"}),
+    (attester, {"build_attestation": "attest"}),
+    (Attester, {"attest": "attest"}),
+    (FinalityTracker, {"record_decision": "attest"}),
+    (OutcomeReporter, {"queue": "release"}),
+    (FinalityTracker, {"record_attestation": "compare", "_judge": "compare"}),
+    (CheckpointHandler, {"sign": "checkpoint", "take": "checkpoint", "finish": "checkpoint"}),
+    (DeliveryRouter, {"queue_answer": "delivery", "note_route": "delivery"}),
     (Store, {"_commit": "commit"}),
 )
 # Jobs of the store that are not among the functions above, by the module that they come from.
 JOBS = {
     "node.inbound.intake": "raw_store",
     "node.store.store": "raw_store",
-    "node.outbound.sending": "delivery",
-    "node.publishing.flights": "block_sign",
+    "node.outbound.sender": "delivery",
+    "node.publishing.block_builder": "block_sign",
 }
 
 
-class Steps:
+class StepProfiler:
     """A collector of CPU seconds by processing step, and of each block's seconds in flight."""
 
     def __init__(self) -> None:
@@ -77,7 +77,7 @@ class Steps:
         self._totals: list[defaultdict[str, float]] = []
         self.waits: list[float] = []
 
-    def around(self, step: str, call: Callable[..., Result]) -> Callable[..., Result]:
+    def wrap(self, step: str, call: Callable[..., Result]) -> Callable[..., Result]:
         """Wrap `call` so that its CPU time counts towards `step`."""
 
         def timed(*arguments: Any, **named: Any) -> Result:
@@ -108,14 +108,14 @@ class Steps:
 
 
 @contextmanager
-def timed(steps: Steps) -> Iterator[None]:
+def profile_steps(steps: StepProfiler) -> Iterator[None]:
     """Record the step times of all nodes in this process into `steps`, within the context."""
     before = [(owner, name, getattr(owner, name)) for owner, names in TIMED for name in names]
     before += [(Publisher, "_publish", Publisher._publish), (Store, "write", Store.write)]
     try:
         for owner, names in TIMED:
             for name, step in names.items():
-                setattr(owner, name, steps.around(step, getattr(owner, name)))
+                setattr(owner, name, steps.wrap(step, getattr(owner, name)))
         setattr(Publisher, "_publish", _waits(steps))  # noqa: B010 - a method is not assigned to otherwise
         setattr(Store, "write", _jobs(steps))  # noqa: B010 - the same
         yield
@@ -124,11 +124,15 @@ def timed(steps: Steps) -> Iterator[None]:
             setattr(owner, name, value)
 
 
-def _waits(steps: Steps) -> Callable[[Publisher, tuple[Flight, ...]], Awaitable[tuple[Flight, ...]]]:
+def _waits(
+    steps: StepProfiler,
+) -> Callable[[Publisher, tuple[UnconfirmedBlock, ...]], Awaitable[tuple[UnconfirmedBlock, ...]]]:
     """`Publisher._publish`, timed by the clock."""
     publish = Publisher._publish
 
-    async def timed_wait(publisher: Publisher, flights: tuple[Flight, ...]) -> tuple[Flight, ...]:
+    async def timed_wait(
+        publisher: Publisher, flights: tuple[UnconfirmedBlock, ...]
+    ) -> tuple[UnconfirmedBlock, ...]:
         began = time.perf_counter()
         left = await publish(publisher, flights)
         steps.waits.append(time.perf_counter() - began)
@@ -137,13 +141,13 @@ def _waits(steps: Steps) -> Callable[[Publisher, tuple[Flight, ...]], Awaitable[
     return timed_wait
 
 
-def _jobs(steps: Steps) -> Callable[[Store, Job[Result]], Awaitable[Result]]:
+def _jobs(steps: StepProfiler) -> Callable[[Store, Job[Result]], Awaitable[Result]]:
     """`Store.write` whose jobs are timed, where `JOBS` has a step for them."""
     write = Store.write
 
     def timed_write(store: Store, job: Job[Result]) -> Awaitable[Result]:
         function = job.func if isinstance(job, partial) else job
         step = JOBS.get(function.__module__)
-        return write(store, steps.around(step, job) if step else job)
+        return write(store, steps.wrap(step, job) if step else job)
 
     return timed_write

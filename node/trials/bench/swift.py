@@ -14,17 +14,17 @@ from pydantic import Field
 from rich.console import Console
 
 from adapters.catalog import FORMATS
-from adapters.formats.fix.dictionary import installed, load
+from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.formats.fix.format import FixFormat
 from adapters.mapping.file import load_mapping
-from adapters.mapping.mapping import BROKER, INVESTOR, RAW, SENDER, read, write
+from adapters.mapping.mapping import BROKER, INVESTOR, RAW, SENDER, read_native, write_native
 from adapters.mapping.rules import MappingFile
 from canonical.message import Message
-from node.setup.shipped import shared_folder
+from node.setup.package_data import shared_folder
 from node.trials.bench.plain_lxml import lxml_reader
-from node.trials.bench.report import BenchFigures, figure, table
+from node.trials.bench.report import BenchFigures, build_table, format_figure
 from node.trials.bench.scene import FUNDS, Messages
-from node.trials.bench.turns import in_turns
+from node.trials.bench.turns import time_alternately
 
 RATIO_MAX = 4.0
 PER_SLICE = 5
@@ -74,13 +74,13 @@ class SwiftReport(BenchFigures):
     seconds: float
 
 
-def measured_swift(options: SwiftOptions, progress: Callable[[str], None]) -> dict[str, object]:
+def measure_swift(options: SwiftOptions, progress: Callable[[str], None]) -> dict[str, object]:
     """Run the ISO 20022 and MT benchmark, and return its report's fields except the total duration."""
     trade = _trade()
     files = {kind: _file(writers, trade) for kind, (_, writers) in _MAPPINGS.items()}
     plain = lxml_reader(files["setr.027"][0], options.schemas)
     work = {kind: (_our_reader(_MAPPINGS[kind][0], raw), plain) for kind, (raw, _) in files.items()}
-    times = in_turns(work, options.rounds, PER_SLICE, progress, quick=options.quick)
+    times = time_alternately(work, options.rounds, PER_SLICE, progress, quick=options.quick)
     told = (
         f"one trade of {FUNDS} funds, decoded, checked and mapped; "
         "lxml parses its setr.027, validates them by schema and hands out texts and attributes"
@@ -96,12 +96,14 @@ def print_swift_report(report: SwiftReport, console: Console) -> None:
     """Print the ISO 20022 and MT benchmark's report, one row for each message type."""
     console.print(f"Measured: {report.measured}.\n", soft_wrap=True)
     title = f"Processor time of a trade, µs; at most {RATIO_MAX:.0f} times that of lxml"
-    found = table(title, "", "messages", "bytes", "Yakujo", "lxml", "times", "range")
+    found = build_table(title, "", "messages", "bytes", "Yakujo", "lxml", "times", "range")
     for each in report.messages:
         figures = each.swift_to_canonical_microseconds, each.plain_lxml_microseconds
         spread = f"{each.lowest_ratio:.2f} to {each.highest_ratio:.2f}"
         counts = str(each.messages), f"{each.bytes:,}"
-        found.add_row(each.message, *counts, *map(figure, figures), f"{each.to_plain_lxml_ratio:.2f}", spread)
+        found.add_row(
+            each.message, *counts, *map(format_figure, figures), f"{each.to_plain_lxml_ratio:.2f}", spread
+        )
     console.print(found)
     console.print(f"{report.rounds} rounds, {report.seconds:.0f} seconds in all", soft_wrap=True)
 
@@ -138,7 +140,7 @@ def _our_reader(name: str, raw: bytes) -> Callable[[], object]:
     def work() -> None:
         decoded = codec.decode(raw)
         for one in (decoded,) if mapping.parts else ((each,) for each in decoded):
-            said = read(mapping, one, given)
+            said = read_native(mapping, one, given)
             assert said.messages, said.problems
 
     return work
@@ -147,12 +149,14 @@ def _our_reader(name: str, raw: bytes) -> Callable[[], object]:
 def _trade() -> Message:
     """The broker's figures of a trade."""
     [(report, _)] = Messages().pairs(1)
-    decoded = FixFormat(load(installed())).decode(report.raw)
-    return read(_mapping("fix44/AS"), decoded, {SENDER: _LEIS[BROKER], RAW: "0" * 64, **_LEIS}).messages[-1]
+    decoded = FixFormat(load(get_installed_path())).decode(report.raw)
+    return read_native(
+        _mapping("fix44/AS"), decoded, {SENDER: _LEIS[BROKER], RAW: "0" * 64, **_LEIS}
+    ).messages[-1]
 
 
 def _file(writers: tuple[str, ...], trade: Message) -> tuple[bytes, int]:
     """A trade in a file of such messages, and how many they are."""
     mappings = [_mapping(name) for name in writers]
-    written = [one for mapping in mappings for one in write(mapping, trade, _BESIDE)]
+    written = [one for mapping in mappings for one in write_native(mapping, trade, _BESIDE)]
     return _codec(mappings[0]).encode(written), len(written)

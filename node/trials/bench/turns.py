@@ -11,7 +11,7 @@ Seconds: TypeAlias = tuple[float, float]
 SLICES = 8  # in one round
 
 
-def in_turns(
+def time_alternately(
     work: Mapping[str, tuple[Work, Work]],
     rounds: int,
     per_slice: int,

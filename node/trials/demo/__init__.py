@@ -20,26 +20,26 @@ import structlog
 from rich.console import Console
 
 from node.base.logs import LogLevel, configure_logging
-from node.trials.demo.custodians import INSTRUCTING, add_custodians, until_booked
+from node.trials.demo.custodians import INSTRUCTING, add_custodians, wait_for_ssis
 from node.trials.demo.errors import DemoError
-from node.trials.demo.market import GUESTS, LISTENERS, plan
-from node.trials.demo.preparing import prepare
-from node.trials.demo.programme import programme
-from node.trials.demo.providers import Provider
-from node.trials.demo.report import DemoReport, Seconds, report_of
-from node.trials.demo.stage import Demo
-from node.trials.demo.tables import show, show_details, show_pages, watched
+from node.trials.demo.market import EXTRA_MANAGERS, THIRD_PARTIES, build_network_plan
+from node.trials.demo.provider_setup import prepare_providers
+from node.trials.demo.providers import DemoProvider
+from node.trials.demo.report import DemoDurations, DemoReport, build_report
+from node.trials.demo.runner import Demo
+from node.trials.demo.scenario_builder import build_scenario
+from node.trials.demo.tables import print_details, print_sign_in_links, print_summary, show_progress
 
 __all__ = [
     "Demo",
     "DemoError",
     "DemoOptions",
+    "DemoProvider",
     "DemoReport",
-    "Provider",
+    "print_details",
+    "print_sign_in_links",
+    "print_summary",
     "run_demo",
-    "show",
-    "show_details",
-    "show_pages",
 ]
 
 
@@ -58,10 +58,10 @@ class DemoOptions:
     pages: bool = False
 
 
-Stay = Callable[[DemoReport, Sequence[Provider]], None]
+ReportCallback = Callable[[DemoReport, Sequence[DemoProvider]], None]
 
 
-def run_demo(options: DemoOptions, stay: Stay | None = None) -> DemoReport:
+def run_demo(options: DemoOptions, stay: ReportCallback | None = None) -> DemoReport:
     """Run the demo and return its report. Raises DemoError if it cannot run at all.
 
     stay: called with the report while the providers still run; they then keep running until Ctrl-C.
@@ -79,7 +79,7 @@ def _make_empty(folder: Path) -> None:
         raise DemoError(f"{folder} is not empty: remove it, or name another folder")
 
 
-def _run(options: DemoOptions, folder: Path, stay: Stay | None) -> DemoReport:
+def _run(options: DemoOptions, folder: Path, stay: ReportCallback | None) -> DemoReport:
     with quiet_logs():
         try:
             return asyncio.run(_play(options, folder, stay))
@@ -87,38 +87,49 @@ def _run(options: DemoOptions, folder: Path, stay: Stay | None) -> DemoReport:
             raise DemoError("ended by a signal; nothing of it runs any more") from None
 
 
-async def _play(options: DemoOptions, folder: Path, stay: Stay | None) -> DemoReport:
-    end_on_signals()
+async def _play(options: DemoOptions, folder: Path, stay: ReportCallback | None) -> DemoReport:
+    cancel_on_signals()
     loop = asyncio.get_running_loop()
     prepared = partial(_prepared, pages=options.pages)
-    demo = Demo(programme(options.blocks, options.seed, GUESTS), folder, prepared, LISTENERS, GUESTS)
+    demo = Demo(
+        build_scenario(options.blocks, options.seed, EXTRA_MANAGERS),
+        folder,
+        prepared,
+        THIRD_PARTIES,
+        EXTRA_MANAGERS,
+    )
     began = loop.time()
     async with AsyncExitStack() as stack:
         if not options.quiet:
-            await stack.enter_async_context(watched(demo, Console(stderr=True)))
+            await stack.enter_async_context(show_progress(demo, Console(stderr=True)))
         await stack.enter_async_context(demo)
-        await until_booked(demo.providers.values(), INSTRUCTING)
+        await wait_for_ssis(demo.providers.values(), INSTRUCTING)
         ready = loop.time()
         await demo.play()
-        await demo.settle()
+        await demo.wait_until_idle()
         played = loop.time()
-        seconds = Seconds(start=ready - began, play=played - ready, check=0)
-        report = await asyncio.to_thread(report_of, demo, options.seed, seconds, options.folder)
+        seconds = DemoDurations(start=ready - began, play=played - ready, check=0)
+        report = await asyncio.to_thread(build_report, demo, options.seed, seconds, options.folder)
         seconds = seconds.model_copy(update={"check": loop.time() - played})
         report = report.model_copy(update={"seconds": seconds})
         if stay is not None:
             stay(report, tuple(demo.providers.values()))
-            await until_ended(demo)
+            await wait_for_interrupt(demo)
     return report
 
 
-def _prepared(folder: Path, *, pages: bool) -> tuple[Provider, ...]:
-    providers = prepare(folder, planned=plan(GUESTS), also=(*GUESTS, *LISTENERS), pages=pages)
+def _prepared(folder: Path, *, pages: bool) -> tuple[DemoProvider, ...]:
+    providers = prepare_providers(
+        folder,
+        planned=build_network_plan(EXTRA_MANAGERS),
+        also=(*EXTRA_MANAGERS, *THIRD_PARTIES),
+        pages=pages,
+    )
     add_custodians(providers, INSTRUCTING)
     return providers
 
 
-async def until_ended(demo: Demo) -> None:
+async def wait_for_interrupt(demo: Demo) -> None:
     """Wait until the user presses Ctrl-C. Raises DemoError if a provider exits first."""
     with suppress(asyncio.CancelledError):
         while True:
@@ -126,7 +137,7 @@ async def until_ended(demo: Demo) -> None:
             await asyncio.sleep(1)
 
 
-def end_on_signals() -> None:
+def cancel_on_signals() -> None:
     """Make SIGTERM and SIGHUP cancel the current task as Ctrl-C does, so that it stops its processes."""
     task = asyncio.current_task()
     assert task is not None

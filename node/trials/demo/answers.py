@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from adapters.format import Decoded, Fields
+from adapters.format import Fields, NativeMessage
 from node.trials.demo import csv_messages, fixed_width_messages, iso_messages, mt_messages
-from node.trials.demo.clients import Native
+from node.trials.demo.clients import RawAnswer
 from node.trials.demo.figures import BLOCK, Differences
 from node.trials.demo.fix_messages import fix_format
 from node.trials.demo.market import (
@@ -45,7 +45,7 @@ _CUT = re.compile(r"(\.\.\.|…)$")
 
 
 @dataclass(frozen=True, slots=True)
-class HeardAnswer:
+class ParsedAnswer:
     """The reference, status and details parsed from one native answer to a demo client.
 
     id: of the delivery. problems: of a rejection, as the client sees them. cut: the text was truncated.
@@ -59,44 +59,44 @@ class HeardAnswer:
     cut: bool = False
 
 
-class UnsoundAnswerError(Exception):
+class MalformedAnswerError(Exception):
     """An answer to a demo client breaks a rule of its own format; the message says which."""
 
 
-def heard_in(client: str, native: Native) -> HeardAnswer:
-    """Parse a native answer in the format that `client` uses. Raises UnsoundAnswerError."""
+def parse_answer(client: str, native: RawAnswer) -> ParsedAnswer:
+    """Parse a native answer in the format that `client` uses. Raises MalformedAnswerError."""
     return _READERS[client](native)
 
 
-def fix_fields(raw: bytes) -> tuple[str, dict[str, Any]]:
-    """Decode a received FIX message into its type and fields. Raises UnsoundAnswerError."""
+def decode_fix(raw: bytes) -> tuple[str, dict[str, Any]]:
+    """Decode a received FIX message into its type and fields. Raises MalformedAnswerError."""
     [decoded] = fix_format().decode(raw)
     _check(decoded)
     return decoded.message, decoded.fields
 
 
-def _check(decoded: Decoded) -> None:
+def _check(decoded: NativeMessage) -> None:
     if wrong := (*decoded.problems, *decoded.objections):
         text = "; ".join(f"{problem.field} {problem.text}" for problem in wrong)
-        raise UnsoundAnswerError(f"{decoded.message or 'a file'} is not sound: {text}")
+        raise MalformedAnswerError(f"{decoded.message or 'a file'} is not sound: {text}")
 
 
-def _fix(native: Native) -> HeardAnswer:
-    message, fields = fix_fields(native.raw)
+def _fix(native: RawAnswer) -> ParsedAnswer:
+    message, fields = decode_fix(native.raw)
     if message in _BESIDE:
-        return HeardAnswer(native.id, str(fields[_BESIDE[message]]), COPY)
+        return ParsedAnswer(native.id, str(fields[_BESIDE[message]]), COPY)
     text = str(fields.get("355", fields.get("58", "")))
     if message in ("j", "3"):
-        return HeardAnswer(native.id, fields.get("379", ""), REFUSED, problems=(text,))
+        return ParsedAnswer(native.id, fields.get("379", ""), REFUSED, problems=(text,))
     reference = fields[{"AT": "755", "P": "70", "AU": "664"}[message]]
     status = _fix_status(message, fields)
     if status == REFUSED:
-        return HeardAnswer(native.id, reference, REFUSED, problems=(text,))
-    found = differences_in(text)
+        return ParsedAnswer(native.id, reference, REFUSED, problems=(text,))
+    found = parse_differences(text)
     for account in fields.get("78", ()):
         said = str(account.get("361", account.get("161", "")))
-        found |= differences_in(said, account["79"])
-    return HeardAnswer(native.id, reference, status, found, cut=bool(_CUT.search(text)))
+        found |= parse_differences(said, account["79"])
+    return ParsedAnswer(native.id, reference, status, found, cut=bool(_CUT.search(text)))
 
 
 def _fix_status(message: str, fields: Fields) -> str:
@@ -111,14 +111,14 @@ def _fix_status(message: str, fields: Fields) -> str:
     return {RECEIVED: PENDING, REFUSED: MISMATCHED, CANCELLED: MATCHED, MATCHED: MATCHED}[told]
 
 
-def _csv(native: Native) -> HeardAnswer:
-    rows = list(csv_messages.read(native.raw))
+def _csv(native: RawAnswer) -> ParsedAnswer:
+    rows = list(csv_messages.read_rows(native.raw))
     first = rows[0]
     if "規則コード" in first:
         shown = tuple(f"{r['行']} {r['項目']} {r['規則コード']}: {r['内容']}" for r in rows)
-        return HeardAnswer(native.id, first["取引参照番号"], REFUSED, problems=shown)
+        return ParsedAnswer(native.id, first["取引参照番号"], REFUSED, problems=shown)
     if "結果番号" not in first:
-        return HeardAnswer(native.id, first["取引参照番号"], COPY)
+        return ParsedAnswer(native.id, first["取引参照番号"], COPY)
     status = {
         "受付": RECEIVED,
         "照合中": PENDING,
@@ -127,14 +127,14 @@ def _csv(native: Native) -> HeardAnswer:
         "一致": MATCHED,
         "取消済": CANCELLED,
     }[first["結果"]]
-    found = differences_in(first["内容"])
+    found = parse_differences(first["内容"])
     for row in rows[1:]:
-        found |= differences_in(row["内容"], row["ファンドコード"])
-    return HeardAnswer(native.id, first["取引参照番号"], status, found, cut=bool(_CUT.search(first["内容"])))
+        found |= parse_differences(row["内容"], row["ファンドコード"])
+    return ParsedAnswer(native.id, first["取引参照番号"], status, found, cut=bool(_CUT.search(first["内容"])))
 
 
-def _iso(native: Native) -> HeardAnswer:
-    decoded: Sequence[Decoded] = iso_messages.decoded(native.raw)
+def _iso(native: RawAnswer) -> ParsedAnswer:
+    decoded: Sequence[NativeMessage] = iso_messages.decode_file(native.raw)
     for one in decoded:
         _check(one)
     first, *others = decoded
@@ -142,11 +142,11 @@ def _iso(native: Native) -> HeardAnswer:
         first, *others = others  # the corrected figures
     block, *funds = (dict[str, Any](one.fields) for one in (first, *others))
     if first.message == iso_messages.CONFIRMATION:
-        return HeardAnswer(native.id, block["Id"]["TxId"], COPY)
+        return ParsedAnswer(native.id, block["Id"]["TxId"], COPY)
     reference = block["Refs"][0]["Ref"]["InstgPtyTxId"]
     processing, matching = block.get("PrcgSts", {}), block.get("MtchgSts", {})
     if "Rjctd" in processing:
-        return HeardAnswer(native.id, reference, REFUSED, problems=tuple(_reasons(processing["Rjctd"])))
+        return ParsedAnswer(native.id, reference, REFUSED, problems=tuple(_reasons(processing["Rjctd"])))
     told = (*processing, *matching, *block.get("CxlPrcgSts", {}))
     statuses = {
         "AckdAccptd": RECEIVED,
@@ -159,18 +159,18 @@ def _iso(native: Native) -> HeardAnswer:
     found: Differences = {}
     cut = False
     for text in _reasons(matching.get("Umtchd", {})):
-        found |= differences_in(text)
+        found |= parse_differences(text)
         cut = cut or bool(_CUT.search(text))
     for fund in funds:
         account = fund["Refs"][1]["Ref"]["IndvAllcnId"]
         for text in _reasons(fund["MtchgSts"].get("Umtchd", {})):
-            found |= differences_in(text, account)
-    return HeardAnswer(native.id, reference, status, found, cut=cut)
+            found |= parse_differences(text, account)
+    return ParsedAnswer(native.id, reference, status, found, cut=cut)
 
 
-def _mt(native: Native) -> HeardAnswer:
+def _mt(native: RawAnswer) -> ParsedAnswer:
     """Parse a file of MT status messages, which covers all funds of one block or the changed ones."""
-    decoded = mt_messages.decoded(native.raw)
+    decoded = mt_messages.decode_file(native.raw)
     statuses: set[str] = set()
     blocks: set[str] = set()
     for one in decoded:
@@ -179,7 +179,8 @@ def _mt(native: Native) -> HeardAnswer:
         linked = general["LINK"][0] if "LINK" in general else {}
         about = linked.get("13LINK", {}).get("number")
         if one.message != mt_messages.STATUS or f"MT{about}" != mt_messages.ALLOCATION:
-            return HeardAnswer(native.id, general["20SEME"]["reference"], COPY)  # or a word on an affirmation
+            # or a word on an affirmation
+            return ParsedAnswer(native.id, general["20SEME"]["reference"], COPY)
         blocks.add(linked["20RELA"]["reference"].rpartition("-")[0])
         [told] = general["STAT"]
         statuses.add(next(f"{name[2:]}//{part['code']}" for name, part in told.items() if name[:2] == "25"))
@@ -191,10 +192,10 @@ def _mt(native: Native) -> HeardAnswer:
         "MTCH//NMAT": PENDING,
         "AFFM//NAFI": PENDING,  # the manager has yet to affirm
     }
-    return HeardAnswer(native.id, block, known[statuses.pop()] if len(statuses) == 1 else PENDING)
+    return ParsedAnswer(native.id, block, known[statuses.pop()] if len(statuses) == 1 else PENDING)
 
 
-def _records(native: Native) -> HeardAnswer:
+def _records(native: RawAnswer) -> ParsedAnswer:
     """Parse a fixed-width answer file, whose first record gives the block's status."""
     known = {
         "RECV": RECEIVED,
@@ -204,18 +205,18 @@ def _records(native: Native) -> HeardAnswer:
         "DIFF": MISMATCHED,
         "MACH": MATCHED,
     }
-    first = next(fixed_width_messages.read(native.raw))
-    return HeardAnswer(native.id, first.reference, known.get(first.status, REFUSED))
+    first = next(fixed_width_messages.read_answers(native.raw))
+    return ParsedAnswer(native.id, first.reference, known.get(first.status, REFUSED))
 
 
-def _json(native: Native) -> HeardAnswer:
+def _json(native: RawAnswer) -> ParsedAnswer:
     """Parse a JSON answer. One without a status is a copy of the counterparty's message."""
     said = json.loads(native.raw)
     if "status" not in said:
-        return HeardAnswer(native.id, said["reference"], COPY)
+        return ParsedAnswer(native.id, said["reference"], COPY)
     told = str(said["status"])
     status = {"funds_mismatched": MISMATCHED, "unmatched": PENDING}.get(told, told)
-    return HeardAnswer(
+    return ParsedAnswer(
         native.id, said["to"][0]["reference"], status, problems=tuple(map(str, said["problems"]))
     )
 
@@ -225,7 +226,7 @@ def _reasons(status: dict[str, Any]) -> Iterator[str]:
         yield str(reason.get("AddtlRsnInf", ""))
 
 
-_READERS: Final[dict[str, Callable[[Native], HeardAnswer]]] = {
+_READERS: Final[dict[str, Callable[[RawAnswer], ParsedAnswer]]] = {
     BROKER.client: _fix,
     MANAGER_A.client: _csv,
     MANAGER_B.client: _iso,
@@ -238,7 +239,7 @@ _READERS: Final[dict[str, Callable[[Native], HeardAnswer]]] = {
 }
 
 
-def differences_in(text: str, account: str = BLOCK) -> Differences:
+def parse_differences(text: str, account: str = BLOCK) -> Differences:
     """Parse the differences in a text like "block: price: broker 1, investor 2; fund F1: net: …".
 
     If the text is truncated, its last, incomplete piece is ignored.

@@ -8,20 +8,20 @@ from typing import Any, Final
 
 from aiohttp import ClientError, ClientSession, ClientTimeout
 
-from node.trials.demo.clients import AWAY_SECONDS, Native
+from node.trials.demo.clients import AWAY_SECONDS, RawAnswer
 from node.trials.demo.errors import DemoError
-from node.trials.demo.market import Firm
-from node.trials.demo.providers import Provider
-from node.trials.demo.scenario import Sending
+from node.trials.demo.market import DemoFirm
+from node.trials.demo.providers import DemoProvider
+from node.trials.demo.scenario import DemoPayload
 
 POLL_SECONDS: Final = 30
 _TIMEOUT: Final = ClientTimeout(total=2 * POLL_SECONDS)
 
 
-class ApiClient:
+class DemoApiClient:
     """A simulated firm on the HTTP API. Polling for the next answer acknowledges the previous one."""
 
-    def __init__(self, firm: Firm, provider: Provider, folder: Path) -> None:
+    def __init__(self, firm: DemoFirm, provider: DemoProvider, folder: Path) -> None:
         self.firm = firm
         self.answers: tuple[Path, ...] = (folder / "received.json",)
         self._heard: dict[str, bytes] = {}
@@ -54,7 +54,7 @@ class ApiClient:
         """Whether the API has answered."""
         return self._is_served
 
-    async def send(self, sending: Sending) -> None:
+    async def send(self, sending: DemoPayload) -> None:
         """Post the message, retrying while the provider is down; the idempotency key makes it count once.
 
         Requests are sent one at a time, because the API limits a client's concurrent requests.
@@ -72,9 +72,9 @@ class ApiClient:
                     pass
                 await asyncio.sleep(AWAY_SECONDS)
 
-    def heard(self) -> list[Native]:
+    def heard(self) -> list[RawAnswer]:
         """Return all answers received so far, in order."""
-        return [Native(name, raw) for name, raw in self._heard.items()]
+        return [RawAnswer(name, raw) for name, raw in self._heard.items()]
 
     def _take(self, answer: dict[str, Any]) -> None:
         raw = json.dumps(answer["content"], ensure_ascii=False).encode()

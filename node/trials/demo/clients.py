@@ -12,13 +12,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, Protocol
 
-from adapters.link import Arrival, ClientAwayError, Delivery
+from adapters.link import Arrival, ClientUnreachableError, Delivery
 from adapters.links.fix.link import FixLink
 from adapters.links.fix.settings import FixSession
-from node.trials.demo.market import Firm
-from node.trials.demo.preparing import comp_id
-from node.trials.demo.providers import Provider
-from node.trials.demo.scenario import Sending
+from node.trials.demo.market import DemoFirm
+from node.trials.demo.provider_setup import comp_id
+from node.trials.demo.providers import DemoProvider
+from node.trials.demo.scenario import DemoPayload
 
 AT_ONCE_MAX: Final = 32
 AWAY_SECONDS: Final = 0.1
@@ -28,7 +28,7 @@ _NO_ANSWER: Final = re.compile(r"\.|\d{5}-")
 
 
 @dataclass(frozen=True, slots=True)
-class Native:
+class RawAnswer:
     """One answer as a demo client received it. id: FIX session and sequence number, or file name."""
 
     id: str
@@ -38,7 +38,7 @@ class Native:
 class DemoClient(Protocol):
     """The interface of a simulated firm's system. answers: the paths that hold its received answers."""
 
-    firm: Firm
+    firm: DemoFirm
     answers: tuple[Path, ...]
 
     async def run(self) -> None:
@@ -49,11 +49,11 @@ class DemoClient(Protocol):
         """Return whether the provider is ready to serve this client."""
         ...
 
-    async def send(self, sending: Sending) -> None:
+    async def send(self, sending: DemoPayload) -> None:
         """Send a message, and return once it has been handed over durably."""
         ...
 
-    def heard(self) -> list[Native]:
+    def heard(self) -> list[RawAnswer]:
         """Return all native answers received so far, in order of arrival."""
         ...
 
@@ -66,8 +66,8 @@ class DemoFixClient:
 
     def __init__(
         self,
-        firm: Firm,
-        provider: Provider,
+        firm: DemoFirm,
+        provider: DemoProvider,
         folder: Path,
         replies: Callable[[bytes], Iterable[bytes]] = lambda _: (),
     ) -> None:
@@ -102,24 +102,24 @@ class DemoFixClient:
         """Whether the session is logged on."""
         return self._link.connected(self.firm.client)
 
-    async def send(self, sending: Sending) -> None:
+    async def send(self, sending: DemoPayload) -> None:
         """Hand the message to the FIX engine, retrying while the provider is down."""
         delivery = Delivery(sending.name, self.firm.client, "message", sending.raw)
         while True:
             try:
                 await self._link.send(delivery)
-            except ClientAwayError:
+            except ClientUnreachableError:
                 await asyncio.sleep(AWAY_SECONDS)
             else:
                 return
 
-    async def restart_numbers(self) -> str:
+    async def reset_sequence_numbers(self) -> str:
         """Log on again from sequence number 1 after the provider lost the session; return the outcome."""
         return await self._link.order(self.firm.client, "reset")
 
-    def heard(self) -> list[Native]:
+    def heard(self) -> list[RawAnswer]:
         """Return all FIX messages received so far, in sequence order."""
-        return [Native(origin, raw) for origin, raw in self._heard.items()]
+        return [RawAnswer(origin, raw) for origin, raw in self._heard.items()]
 
     async def _receive(self, arrival: Arrival) -> None:
         if arrival.origin in self._heard:
@@ -133,7 +133,7 @@ class DemoFixClient:
     async def _reply(self) -> None:
         while True:
             name, raw = await self._to_reply.get()
-            await self.send(Sending(self.firm.client, name, raw))
+            await self.send(DemoPayload(self.firm.client, name, raw))
 
 
 class DemoFolderClient:
@@ -144,8 +144,8 @@ class DemoFolderClient:
 
     def __init__(
         self,
-        firm: Firm,
-        provider: Provider,
+        firm: DemoFirm,
+        provider: DemoProvider,
         replies: Callable[[bytes], Iterable[tuple[str, bytes]]] = lambda _: (),
     ) -> None:
         self.firm = firm
@@ -163,14 +163,14 @@ class DemoFolderClient:
                 if native.id not in replied:
                     replied.add(native.id)
                     for name, raw in self._replies(native.raw):
-                        await self.send(Sending(self.firm.client, f"{name}.fin", raw))
+                        await self.send(DemoPayload(self.firm.client, f"{name}.fin", raw))
             await asyncio.sleep(LOOK_SECONDS)
 
     def is_ready(self) -> bool:
         """Whether the provider has made the folder."""
         return self._in.is_dir()
 
-    async def send(self, sending: Sending) -> None:
+    async def send(self, sending: DemoPayload) -> None:
         """Write the file atomically into the input folder, numbered so that names sort in sending order."""
         self._sent += 1
         file = self._in / f"{self._sent:05}-{sending.name}"
@@ -178,19 +178,19 @@ class DemoFolderClient:
         temporary.write_bytes(sending.raw)
         temporary.replace(file)
 
-    def heard(self) -> list[Native]:
+    def heard(self) -> list[RawAnswer]:
         """Return all answer files received so far, oldest first.
 
         A scan during writing may show a file but miss an earlier one, so a second scan picks up every file
         that is no newer than the newest of the first scan.
         """
-        self._look()
+        self._scan()
         latest = max((time for time, _ in self._heard.values()), default=0)
-        self._look()
+        self._scan()
         ordered = sorted((time, name, raw) for name, (time, raw) in self._heard.items() if time <= latest)
-        return [Native(name, raw) for _, name, raw in ordered]
+        return [RawAnswer(name, raw) for _, name, raw in ordered]
 
-    def _look(self) -> None:
+    def _scan(self) -> None:
         for folder in self.answers:
             for entry in os.scandir(folder) if folder.is_dir() else ():
                 if entry.name not in self._heard and not _NO_ANSWER.match(entry.name):

@@ -7,9 +7,9 @@ from dataclasses import replace
 from typing import Final
 
 from canonical.amounts import plain
-from node.trials.demo.figures import DemoFigures, Share
+from node.trials.demo.figures import DemoAllocation, DemoFigures
 from node.trials.demo.market import BROKER, BROKER_CODE, MARKET, SETTLEMENT_DATE, TRADE_DATE
-from node.trials.demo.scenario import Sending
+from node.trials.demo.scenario import DemoPayload
 
 ENCODING: Final = "cp932"
 COLUMNS: Final[tuple[str, ...]] = (
@@ -40,7 +40,7 @@ COLUMNS: Final[tuple[str, ...]] = (
 Row = dict[str, str]
 
 
-def rows(reference: str, figures: DemoFigures, *, remark: str = "") -> list[Row]:
+def build_rows(reference: str, figures: DemoFigures, *, remark: str = "") -> list[Row]:
     """Build the CSV rows of one block: each fund's allocation and the amounts that the manager computed."""
     terms = _terms(reference, figures, remark)
     return [
@@ -48,18 +48,18 @@ def rows(reference: str, figures: DemoFigures, *, remark: str = "") -> list[Row]
     ]
 
 
-def replacing(given: Iterable[Row], earlier: str) -> list[Row]:
+def mark_as_replacement(given: Iterable[Row], earlier: str) -> list[Row]:
     """Return the CSV rows marked as a replacement of the block whose reference is `earlier`."""
     return [row | {"処理区分": "訂正", "元参照番号": earlier} for row in given]
 
 
-def cancelling(given: list[Row], reference: str) -> list[Row]:
+def build_cancellation(given: list[Row], reference: str) -> list[Row]:
     """Build the single CSV row that cancels a block, under a new `reference`."""
     row = given[0]
     return [row | {"処理区分": "取消", "元参照番号": row["取引参照番号"], "取引参照番号": reference}]
 
 
-def written(given: Iterable[Row]) -> bytes:
+def encode_rows(given: Iterable[Row]) -> bytes:
     """Encode the rows as a CP932 CSV file with a header line."""
     out = io.StringIO()
     writer: csv.DictWriter[str] = csv.DictWriter(out, COLUMNS, lineterminator="\r\n")
@@ -68,14 +68,14 @@ def written(given: Iterable[Row]) -> bytes:
     return out.getvalue().encode(ENCODING)
 
 
-def packed(files: Iterable[Sending], blocks_max: int) -> Iterator[Sending]:
+def merge_files(files: Iterable[DemoPayload], blocks_max: int) -> Iterator[DemoPayload]:
     """Merge single-block CSV files, in order, into files of up to `blocks_max` blocks.
 
     A reference appears only once in a file; a file with a different header is not merged.
     """
-    header = written([])
+    header = encode_rows([])
     bodies: dict[bytes, bytes] = {}
-    names: list[Sending] = []
+    names: list[DemoPayload] = []
     for file in files:
         body = file.raw.removeprefix(header)
         reference = body.partition(b",")[0]
@@ -92,7 +92,7 @@ def packed(files: Iterable[Sending], blocks_max: int) -> Iterator[Sending]:
         yield replace(names[0], raw=header + b"".join(bodies.values()))
 
 
-def read(raw: bytes) -> Iterator[Row]:
+def read_rows(raw: bytes) -> Iterator[Row]:
     """Parse the rows of a CSV answer file."""
     return csv.DictReader(io.StringIO(raw.decode(ENCODING), newline=""))
 
@@ -116,7 +116,7 @@ def _terms(reference: str, figures: DemoFigures, remark: str) -> Row:
     }
 
 
-def _share(share: Share, line: str) -> Row:
+def _share(share: DemoAllocation, line: str) -> Row:
     return {
         "ファンドコード": share.fund.name,
         "明細番号": line,

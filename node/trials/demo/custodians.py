@@ -18,20 +18,20 @@ from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import SettlementSide
 from node.governance.act_submission import submit_entries
 from node.ledger.entry import DocumentEntry
-from node.network.loading import load_network
+from node.network.loader import load_network
 from node.publishing.outbox import queue_public
-from node.register.register import Register
-from node.settlement.standing_details import Answered, Proposed, sealed
+from node.register.state import NetworkState
+from node.settlement.ssi import SsiDecision, SsiProposal, build_ssi_entry
 from node.setup.node_folder import NETWORK_FILE, NODE_FILE, write_client
 from node.setup.settings import ClientSettings, load_settings
 from node.store.file import connect_for_reading
-from node.store.store import close_store, each, open_store
-from node.trials.demo.market import BROKER, FIRMS, GUESTS, Firm
-from node.trials.demo.preparing import folder_link
-from node.trials.demo.providers import Provider
-from node.trials.demo.scenario import Block
+from node.store.store import close_store, fetch_all, open_store
+from node.trials.demo.market import BROKER, EXTRA_MANAGERS, FIRMS, DemoFirm
+from node.trials.demo.provider_setup import build_folder_link
+from node.trials.demo.providers import DemoProvider
+from node.trials.demo.scenario import ScenarioBlock
 
-INSTRUCTING: Final = (*FIRMS, *GUESTS)
+INSTRUCTING: Final = (*FIRMS, *EXTRA_MANAGERS)
 LOOK_SECONDS: Final = 0.1
 PATIENCE_SECONDS: Final = 60.0
 DEPOSITORY: Final = "JJSDJPJT"
@@ -62,7 +62,7 @@ _ISO: Final = re.compile(
 )
 
 
-class Instruction(NamedTuple):
+class DemoInstruction(NamedTuple):
     """The key figures of a settlement instruction that a custodian receives for one allocation."""
 
     client: str
@@ -72,24 +72,24 @@ class Instruction(NamedTuple):
     net: int
 
 
-def custodian_name(firm: Firm) -> str:
+def custodian_name(firm: DemoFirm) -> str:
     """Return the client name under which the provider serves a firm's custodian."""
     return f"{firm.client}-custodian"
 
 
-def add_custodians(providers: Iterable[Provider], firms: Iterable[Firm]) -> None:
+def add_custodians(providers: Iterable[DemoProvider], firms: Iterable[DemoFirm]) -> None:
     """Set up the firms' custodians and SSIs, before the providers' first start."""
     by_sp = {provider.sp: provider for provider in providers}
     for firm in firms:
         write_custodian(by_sp[firm.sp], firm)
     for provider in by_sp.values():
-        _write_books(provider, [firm for firm in firms if firm.sp == provider.sp])
+        _queue_ssis(provider, [firm for firm in firms if firm.sp == provider.sp])
 
 
-def write_custodian(provider: Provider, firm: Firm) -> None:
+def write_custodian(provider: DemoProvider, firm: DemoFirm) -> None:
     """Write the client settings file with which a provider serves a firm's custodian."""
     own = replace(firm, client=custodian_name(firm))
-    link = folder_link(own, provider, "fin" if firm is BROKER else "xml")
+    link = build_folder_link(own, provider, "fin" if firm is BROKER else "xml")
     settings = {
         "name": own.client,
         "institution": firm.lei,
@@ -100,26 +100,26 @@ def write_custodian(provider: Provider, firm: Firm) -> None:
     write_client(provider.folder / "clients", ClientSettings.model_validate(settings))
 
 
-def _write_books(provider: Provider, firms: Iterable[Firm]) -> None:
+def _queue_ssis(provider: DemoProvider, firms: Iterable[DemoFirm]) -> None:
     """Queue the firms' SSIs in a provider's store, to be published once it runs."""
-    register = Register(load_network(provider.folder / NETWORK_FILE))
+    register = NetworkState(load_network(provider.folder / NETWORK_FILE))
     provider.data.mkdir(mode=0o700, exist_ok=True)
     connection = open_store(provider.store)
     try:
-        for entry in chain.from_iterable(_book(register, firm) for firm in firms):
+        for entry in chain.from_iterable(_ssi_entries(register, firm) for firm in firms):
             queue_public(connection, entry)
     finally:
         close_store(connection, provider.store)
 
 
-def write_book_beside(provider: Provider, firms: Iterable[Firm]) -> None:
+def submit_ssis(provider: DemoProvider, firms: Iterable[DemoFirm]) -> None:
     """Submit the firms' SSIs through a running provider, and wait until they are on the ledger."""
-    register = Register(load_network(provider.folder / NETWORK_FILE))
-    entries = [entry for firm in firms if firm.sp == provider.sp for entry in _book(register, firm)]
+    register = NetworkState(load_network(provider.folder / NETWORK_FILE))
+    entries = [entry for firm in firms if firm.sp == provider.sp for entry in _ssi_entries(register, firm)]
     submit_entries(load_settings(provider.folder / NODE_FILE), entries, PATIENCE_SECONDS)
 
 
-def _book(register: Register, firm: Firm) -> Iterator[DocumentEntry]:
+def _ssi_entries(register: NetworkState, firm: DemoFirm) -> Iterator[DocumentEntry]:
     """Yield the ledger entries in which one user proposes a firm's SSIs and another approves them."""
     accounts: list[tuple[str | None, str]] = [
         (fund.code, _safekeeping(firm, fund.code)) for fund in firm.funds if firm is not BROKER
@@ -133,25 +133,25 @@ def _book(register: Register, firm: Firm) -> Iterator[DocumentEntry]:
         )
         for fund, account in accounts or [(None, _safekeeping(firm, ""))]
     )
-    proposed = sealed(
-        register, firm.lei, Proposed(person="tanaka", full_name="Hanako Tanaka", at=0, details=details)
+    proposed = build_ssi_entry(
+        register, firm.lei, SsiProposal(person="tanaka", full_name="Hanako Tanaka", at=0, details=details)
     )
     yield proposed
     about = proposed.document_id.hex()
-    answered = Answered(person="sato", full_name="Ken Sato", at=1, about=about, approves=True, number=1)
-    yield sealed(register, firm.lei, answered)
+    answered = SsiDecision(person="sato", full_name="Ken Sato", at=1, about=about, approves=True, number=1)
+    yield build_ssi_entry(register, firm.lei, answered)
 
 
-def _agent(firm: Firm) -> str:
+def _agent(firm: DemoFirm) -> str:
     """The BIC of a firm's custodian."""
     return f"{firm.bic[0]}C{firm.bic[2:]}"
 
 
-def _safekeeping(firm: Firm, fund: str) -> str:
+def _safekeeping(firm: DemoFirm, fund: str) -> str:
     return f"70{fund or firm.bic[:4]}"
 
 
-async def until_booked(providers: Iterable[Provider], firms: Iterable[Firm]) -> None:
+async def wait_for_ssis(providers: Iterable[DemoProvider], firms: Iterable[DemoFirm]) -> None:
     """Wait until the running providers have read their firms' SSIs from the ledger."""
     missing = list(providers)
     while missing := [provider for provider in missing if not _has_books(provider, firms)]:
@@ -160,18 +160,18 @@ async def until_booked(providers: Iterable[Provider], firms: Iterable[Firm]) -> 
         await asyncio.sleep(LOOK_SECONDS)
 
 
-def _has_books(provider: Provider, firms: Iterable[Firm]) -> bool:
+def _has_books(provider: DemoProvider, firms: Iterable[DemoFirm]) -> bool:
     with closing(connect_for_reading(provider.store)) as connection:
-        known = {lei for (lei,) in each(connection, "SELECT DISTINCT institution FROM standing_detail")}
+        known = {lei for (lei,) in fetch_all(connection, "SELECT DISTINCT institution FROM standing_detail")}
     return {firm.lei for firm in firms if firm.sp == provider.sp} <= known
 
 
-def instruction_files(firm: Firm, provider: Provider) -> list[Path]:
+def list_instruction_files(firm: DemoFirm, provider: DemoProvider) -> list[Path]:
     """List the instruction files delivered to a firm's custodian, sorted by name."""
     return sorted(provider.client_folder(custodian_name(firm), "out").iterdir())
 
 
-def instructed(firm: Firm, files: Iterable[Path]) -> Iterator[Instruction]:
+def parse_instructions(firm: DemoFirm, files: Iterable[Path]) -> Iterator[DemoInstruction]:
     """Parse the key figures from the instruction files of a firm's custodian."""
     pattern = _MT if firm is BROKER else _ISO
     for file in files:
@@ -179,23 +179,25 @@ def instructed(firm: Firm, files: Iterable[Path]) -> Iterator[Instruction]:
         if found is not None:
             receives = found["moves"] in ("541", "RECE")
             numbers = (int(found["quantity"]), int(found["net"]))
-            yield Instruction(firm.client, receives, found["account"], *numbers)
+            yield DemoInstruction(firm.client, receives, found["account"], *numbers)
 
 
-def due_instructions(blocks: Iterable[Block], firms: Iterable[Firm]) -> Counter[Instruction]:
+def count_expected_instructions(
+    blocks: Iterable[ScenarioBlock], firms: Iterable[DemoFirm]
+) -> Counter[DemoInstruction]:
     """Count the expected settlement instructions: one for each fund and side of every agreed block."""
     by_client = {firm.client: firm for firm in firms}
-    due = Counter[Instruction]()
+    due = Counter[DemoInstruction]()
     for block in blocks:
         for share in block.agreed.shares if block.agreed is not None else ():
             for firm in (BROKER, by_client[block.client]):
                 account = _safekeeping(firm, "" if firm is BROKER else share.fund.code)
                 receives = share.buys is not (firm is BROKER)
-                due[Instruction(firm.client, receives, account, share.quantity, share.net)] += 1
+                due[DemoInstruction(firm.client, receives, account, share.quantity, share.net)] += 1
     return due
 
 
-def instruction_deviations(due: Counter[Instruction], told: Counter[Instruction]) -> Iterator[str]:
+def check_instructions(due: Counter[DemoInstruction], told: Counter[DemoInstruction]) -> Iterator[str]:
     """Describe each settlement instruction that is missing or should not have been sent."""
     for what, some in (("was not told", due - told), ("was told, and is not agreed,", told - due)):
         for one, times in some.items():

@@ -11,7 +11,7 @@ from typing import Any, Final
 from node.trials.demo.csv_messages import Row
 
 UNDECODABLE: Final = "〓"
-"""Placeholder in CSV rows for undecodable bytes, like "ZZZ" in FIX; see `with_bad_bytes`."""
+"""Placeholder in CSV rows for undecodable bytes, like "ZZZ" in FIX; see `insert_bad_bytes`."""
 
 FixChange = Callable[[dict[str, Any]], None]
 RowsChange = Callable[[list[Row]], None]
@@ -193,7 +193,7 @@ ISO_FAULTS: Final = (
 )
 
 
-def with_bad_bytes(raw: bytes) -> bytes:
+def insert_bad_bytes(raw: bytes) -> bytes:
     """Replace the placeholders in `raw` with bytes that are undecodable, or invalid in a code field."""
     raw = raw.replace(UNDECODABLE.encode("cp932"), b"\x81\x7f")
     return raw.replace(b"\x0148=ZZZ\x01", "\x0148=あ\x01".encode())  # as FIX engines take it: UTF-8

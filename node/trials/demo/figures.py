@@ -10,7 +10,7 @@ from decimal import Decimal
 from typing import Final
 
 from canonical.amounts import plain
-from node.trials.demo.market import Fund, Security
+from node.trials.demo.market import DemoFund, DemoSecurity
 
 COMMISSION_RATE: Final = Decimal("0.0010")
 TAX_RATE: Final = Decimal("0.10")
@@ -22,10 +22,10 @@ Differences = dict[tuple[str, str], tuple[str, str]]
 
 
 @dataclass(frozen=True, slots=True)
-class Share:
+class DemoAllocation:
     """One fund's allocation of a demo trade, with its amounts in yen."""
 
-    fund: Fund
+    fund: DemoFund
     quantity: int
     price: Decimal
     buys: bool
@@ -54,10 +54,10 @@ class DemoFigures:
     """One side's figures of a demo trade. order: the investor's order number, if both sides know it."""
 
     buys: bool
-    security: Security
+    security: DemoSecurity
     quantity: int
     price: Decimal
-    shares: tuple[Share, ...]
+    shares: tuple[DemoAllocation, ...]
     order: str = field(default="")
 
     @property
@@ -66,34 +66,36 @@ class DemoFigures:
         return int(self.quantity * self.price)
 
 
-def share(fund: Fund, quantity: int, price: Decimal, *, buys: bool) -> Share:
+def compute_allocation(fund: DemoFund, quantity: int, price: Decimal, *, buys: bool) -> DemoAllocation:
     """Build a fund's allocation with 10 basis points of commission and 10 % tax on that."""
     commission = int(int(quantity * price) * COMMISSION_RATE)
-    return Share(fund, quantity, price, buys, commission, int(commission * TAX_RATE))
+    return DemoAllocation(fund, quantity, price, buys, commission, int(commission * TAX_RATE))
 
 
 def with_quantity(figures: DemoFigures, more: int) -> DemoFigures:
     """Return `figures` with the quantity of the first fund, and of the block, raised by `more`."""
     first, *rest = figures.shares
-    changed = share(first.fund, first.quantity + more, first.price, buys=first.buys)
+    changed = compute_allocation(first.fund, first.quantity + more, first.price, buys=first.buys)
     return replace(figures, quantity=figures.quantity + more, shares=(changed, *rest))
 
 
 def with_price(figures: DemoFigures, more: Decimal) -> DemoFigures:
     """Return `figures` recomputed at a price that is higher by `more`."""
     price = figures.price + more
-    shares = tuple(share(s.fund, s.quantity, price, buys=s.buys) for s in figures.shares)
+    shares = tuple(compute_allocation(s.fund, s.quantity, price, buys=s.buys) for s in figures.shares)
     return replace(figures, price=price, shares=shares)
 
 
-def with_share(figures: DemoFigures, *, commission: int = 0, tax: int = 0, fee: int = 0) -> DemoFigures:
+def with_extra_charges(
+    figures: DemoFigures, *, commission: int = 0, tax: int = 0, fee: int = 0
+) -> DemoFigures:
     """Return `figures` with the last fund's commission, tax and fee raised by the given amounts."""
     *rest, last = figures.shares
     changed = replace(last, commission=last.commission + commission, tax=last.tax + tax, fee=last.fee + fee)
     return replace(figures, shares=(*rest, changed))
 
 
-def differences(
+def compare_figures(
     broker: DemoFigures, investor: DemoFigures, *, block_gross: bool, fund_gross: bool
 ) -> Differences:
     """Return the differences that matching must report. The flags say if both formats carry gross."""
@@ -119,7 +121,7 @@ def _block_values(figures: DemoFigures, *, gross: bool) -> dict[str, str]:
     return values | ({"gross": str(figures.gross)} if gross else {})
 
 
-def _share_values(share: Share, *, gross: bool) -> dict[str, str]:
+def _share_values(share: DemoAllocation, *, gross: bool) -> dict[str, str]:
     values = {
         "quantity": str(share.quantity),
         "price": plain(share.price),

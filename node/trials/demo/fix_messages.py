@@ -7,12 +7,12 @@ from collections.abc import Iterator, Mapping
 from functools import cache
 from typing import Any, Final
 
-from adapters.format import Decoded
-from adapters.formats.fix.dictionary import installed, load
+from adapters.format import NativeMessage
+from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.formats.fix.format import FixFormat
 from canonical.amounts import plain
-from node.trials.demo.figures import DemoFigures, Share
-from node.trials.demo.market import BROKER, MARKET, SETTLEMENT_DATE, TRADE_DATE, Firm
+from node.trials.demo.figures import DemoAllocation, DemoFigures
+from node.trials.demo.market import BROKER, MARKET, SETTLEMENT_DATE, TRADE_DATE, DemoFirm
 
 FixFields = dict[str, Any]
 
@@ -24,19 +24,21 @@ _NO_ORDER: Final = "MANUAL"
 _AT: Final = f"{TRADE_DATE:%Y%m%d}-06:31:05"  # half past three in Tokyo, always: a seed gives the same bytes
 
 
-def encoded(message: str, fields: Mapping[str, Any]) -> bytes:
+def encode_message(message: str, fields: Mapping[str, Any]) -> bytes:
     """Encode a FIX message without the session fields that the engine adds."""
     form = fix_format()
-    return form.encode([Decoded(message, form.ordered(message, dict(fields)))])
+    return form.encode([NativeMessage(message, form.sort_fields(message, dict(fields)))])
 
 
 @cache
 def fix_format() -> FixFormat:
     """Return the FIX 4.4 codec for the data dictionary that quickfix installs."""
-    return FixFormat(load(installed()))
+    return FixFormat(load(get_installed_path()))
 
 
-def report(reference: str, manager: Firm, figures: DemoFigures, *, accounts: bool = True) -> FixFields:
+def build_allocation_report(
+    reference: str, manager: DemoFirm, figures: DemoFigures, *, accounts: bool = True
+) -> FixFields:
     """Build an AllocationReport (AS) of the block and, with `accounts`, of each fund's amounts."""
     fields: dict[str, Any] = {
         "755": reference,
@@ -56,7 +58,7 @@ def report(reference: str, manager: Firm, figures: DemoFigures, *, accounts: boo
     return fields
 
 
-def execution(reference: str, manager: Firm, figures: DemoFigures) -> FixFields:
+def build_execution_report(reference: str, manager: DemoFirm, figures: DemoFigures) -> FixFields:
     """Build an ExecutionReport (8) for the last fill of an order, with its average price."""
     return {
         "17": reference,
@@ -73,7 +75,7 @@ def execution(reference: str, manager: Firm, figures: DemoFigures) -> FixFields:
     }
 
 
-def capture(reference: str, manager: Firm, figures: DemoFigures) -> FixFields:
+def build_trade_capture(reference: str, manager: DemoFirm, figures: DemoFigures) -> FixFields:
     """Build a TradeCaptureReport (AE) of the block, with only the investor's side."""
     terms = _terms(figures, manager)
     side = {
@@ -87,7 +89,9 @@ def capture(reference: str, manager: Firm, figures: DemoFigures) -> FixFields:
     return {**whole, **terms, "552": [side]}
 
 
-def confirmation(reference: str, block: str, manager: Firm, figures: DemoFigures, share: Share) -> FixFields:
+def build_confirmation(
+    reference: str, block: str, manager: DemoFirm, figures: DemoFigures, share: DemoAllocation
+) -> FixFields:
     """Build a Confirmation (AK) of one fund. block: the reference of the block's execution notice."""
     return {
         "664": reference,
@@ -109,7 +113,9 @@ def confirmation(reference: str, block: str, manager: Firm, figures: DemoFigures
     }
 
 
-def instruction(reference: str, manager: Firm, figures: DemoFigures, *, own_figures: bool) -> FixFields:
+def build_allocation_instruction(
+    reference: str, manager: DemoFirm, figures: DemoFigures, *, own_figures: bool
+) -> FixFields:
     """Build an AllocationInstruction (J); with `own_figures` it includes each fund's amounts."""
     return {
         "70": reference,
@@ -126,31 +132,31 @@ def instruction(reference: str, manager: Firm, figures: DemoFigures, *, own_figu
     }
 
 
-def calculated(fields: FixFields) -> FixFields:
+def mark_as_calculated(fields: FixFields) -> FixFields:
     """Mark an AllocationInstruction without amounts as accepting those calculated by the agreed rules."""
     return {**fields, "626": "8", "808": "4"}
 
 
-def affirmation(reference: str, *, affirmed: bool) -> FixFields:
+def build_affirmation(reference: str, *, affirmed: bool) -> FixFields:
     """Build a ConfirmationAck (AU) that affirms or rejects a confirmation."""
     fields = {"664": reference, "75": f"{TRADE_DATE:%Y%m%d}", "60": _AT}
     return {**fields, "940": "3"} if affirmed else {**fields, "940": "2", "774": "99", "58": "not our trade"}
 
 
-def replaced(fields: FixFields, reference: str) -> FixFields:
+def mark_as_replacement(fields: FixFields, reference: str) -> FixFields:
     """Return the fields of an AS or J message marked as the replacement of `reference`."""
     own = {"795": reference} if "755" in fields else {}
     return {**fields, "71": "1", "72": reference, "796": "1", **own}
 
 
-def cancelling(fields: FixFields, reference: str) -> FixFields:
+def build_cancellation(fields: FixFields, reference: str) -> FixFields:
     """Build the cancellation of the AS or J message `fields`, under a new `reference`."""
     earlier, tag = str(fields.get("755", fields.get("70"))), "755" if "755" in fields else "70"
     own = {"795": earlier} if tag == "755" else {}
     return {**fields, tag: reference, "71": "2", "72": earlier, "796": "1", **own}
 
 
-def _terms(figures: DemoFigures, manager: Firm) -> dict[str, Any]:
+def _terms(figures: DemoFigures, manager: DemoFirm) -> dict[str, Any]:
     return {
         "54": "1" if figures.buys else "2",
         "55": "[N/A]",
@@ -192,7 +198,7 @@ def _split(figures: DemoFigures) -> Iterator[dict[str, str]]:
     return ({"79": share.fund.code, "80": str(share.quantity)} for share in figures.shares)
 
 
-def _fees(share: Share) -> Iterator[dict[str, str]]:
+def _fees(share: DemoAllocation) -> Iterator[dict[str, str]]:
     yield {"137": str(share.tax), "139": CONSUMPTION_TAX}
     if share.fee:
         yield {"137": str(share.fee), "139": EXCHANGE_FEE}

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from node.trials.demo.figures import DemoFigures, Share
+from node.trials.demo.figures import DemoAllocation, DemoFigures
 from node.trials.demo.market import BROKER_CODE, MANAGER_E, MARKET, SETTLEMENT_DATE, TRADE_DATE
 
 ENCODING: Final = "cp932"
@@ -13,7 +13,7 @@ ANSWER_BYTES: Final = 260
 
 
 @dataclass(frozen=True, slots=True)
-class Told:
+class FixedWidthAnswer:
     """One record of a fixed-width answer file. fund: empty if it concerns the whole block."""
 
     reference: str
@@ -21,7 +21,7 @@ class Told:
     status: str
 
 
-def written(reference: str, figures: DemoFigures) -> bytes:
+def encode_block(reference: str, figures: DemoFigures) -> bytes:
     """Encode one block as a fixed-width file with header and trailer."""
     details = [_detail(reference, figures, share) for share in figures.shares]
     header = f"H{TRADE_DATE:%Y%m%d}{MANAGER_E.lei}"
@@ -30,16 +30,16 @@ def written(reference: str, figures: DemoFigures) -> bytes:
     return "".join(f"{record}\r\n" for record in records).encode(ENCODING)
 
 
-def read(raw: bytes) -> Iterator[Told]:
+def read_answers(raw: bytes) -> Iterator[FixedWidthAnswer]:
     """Parse the records of a fixed-width answer file."""
     for record in raw.split(b"\r\n"):
         if record:
             assert len(record) == ANSWER_BYTES, "all records of a file have one length"
             places = (slice(64, 96), slice(96, 108), slice(124, 130))
-            yield Told(*(record[place].decode(ENCODING).strip() for place in places))
+            yield FixedWidthAnswer(*(record[place].decode(ENCODING).strip() for place in places))
 
 
-def _detail(reference: str, figures: DemoFigures, share: Share) -> str:
+def _detail(reference: str, figures: DemoFigures, share: DemoAllocation) -> str:
     return "".join(
         (
             f"D{reference:32}N{'':32}{figures.order:16}{BROKER_CODE:5}{figures.security.code:5}",

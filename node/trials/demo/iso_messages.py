@@ -2,10 +2,10 @@
 
 from typing import Any, Final
 
-from adapters.format import Decoded, Fields
-from adapters.formats.iso20022.format import Iso20022
+from adapters.format import Fields, NativeMessage
+from adapters.formats.iso20022.format import Iso20022Format
 from canonical.amounts import plain
-from node.trials.demo.figures import DemoFigures, Share
+from node.trials.demo.figures import DemoAllocation, DemoFigures
 from node.trials.demo.market import (
     BROKER,
     MANAGER_B,
@@ -17,10 +17,10 @@ from node.trials.demo.market import (
 
 CONFIRMATION: Final = "setr.027.001.05"
 CANCELLATION: Final = "setr.029.001.02"
-_ISO: Final = Iso20022()
+_ISO: Final = Iso20022Format()
 
 
-def messages(reference: str, figures: DemoFigures, *, remark: str = "") -> list[Fields]:
+def build_messages(reference: str, figures: DemoFigures, *, remark: str = "") -> list[Fields]:
     """Build the setr.027 of a block and one for each fund, linked by the block's reference."""
     block = _message(reference, reference, figures, figures.quantity, figures.gross)
     if remark:
@@ -32,12 +32,12 @@ def messages(reference: str, figures: DemoFigures, *, remark: str = "") -> list[
     return [block, *funds]
 
 
-def written(given: list[Fields]) -> bytes:
+def encode_file(given: list[Fields]) -> bytes:
     """Encode setr.027 messages as one file, each preceded by its header."""
-    return _ISO.encode([Decoded(CONFIRMATION, fields) for fields in given])
+    return _ISO.encode([NativeMessage(CONFIRMATION, fields) for fields in given])
 
 
-def decoded(raw: bytes) -> tuple[Decoded, ...]:
+def decode_file(raw: bytes) -> tuple[NativeMessage, ...]:
     """Decode the ISO 20022 messages in a received file."""
     return _ISO.decode(raw)
 
@@ -67,7 +67,7 @@ def _message(reference: str, block: str, figures: DemoFigures, quantity: int, gr
     }
 
 
-def _fund(block: str, number: int, total: int, figures: DemoFigures, share: Share) -> dict[str, Any]:
+def _fund(block: str, number: int, total: int, figures: DemoFigures, share: DemoAllocation) -> dict[str, Any]:
     message = _message(f"{block}-{number}", block, figures, share.quantity, share.gross)
     amounts = {"ExctgBrkrAmt": _charge(share.commission), "CsmptnTax": _charge(share.tax)}
     if share.fee:

@@ -4,11 +4,11 @@ import json
 from typing import Any
 
 from canonical.amounts import plain
-from node.trials.demo.figures import DemoFigures, Share
+from node.trials.demo.figures import DemoAllocation, DemoFigures
 from node.trials.demo.market import BROKER, MARKET, SETTLEMENT_DATE, TRADE_DATE
 
 
-def written(reference: str, figures: DemoFigures) -> bytes:
+def encode_block(reference: str, figures: DemoFigures) -> bytes:
     """Encode a block as one JSON message with each fund's allocation and the manager's amounts."""
     links = [{"kind": "client_order", "value": figures.order}] if figures.order else []
     said = {
@@ -29,7 +29,7 @@ def written(reference: str, figures: DemoFigures) -> bytes:
     return json.dumps({"messages": [said]}).encode()
 
 
-def _fund(figures: DemoFigures, share: Share) -> dict[str, Any]:
+def _fund(figures: DemoFigures, share: DemoAllocation) -> dict[str, Any]:
     return {
         "account": {"code": share.fund.code, "scheme": "proprietary"},
         "quantity": str(share.quantity),

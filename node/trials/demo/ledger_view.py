@@ -6,25 +6,25 @@ from collections.abc import Iterator
 from contextlib import closing
 
 from node.ledger.tree import root
-from node.replica.replica import Head, head
+from node.replica.replica import LedgerHead, head
 from node.store.file import connect_for_reading
 from node.store.migrations import FIRST_VERSION
-from node.store.store import StoreError, each
-from node.trials.demo.api_client import ApiClient
+from node.store.store import StoreError, fetch_all
+from node.trials.demo.api_client import DemoApiClient
 from node.trials.demo.clients import DemoClient, DemoFixClient
-from node.trials.demo.mqtt_client import MqttClient
-from node.trials.demo.providers import Provider
+from node.trials.demo.mqtt_client import DemoMqttClient
+from node.trials.demo.providers import DemoProvider
 
 _ENGINES_OWN = {"8", "9", "10", "34", "43", "49", "52", "56", "122"}
 
 
-def head_of(provider: Provider) -> Head:
+def head_of(provider: DemoProvider) -> LedgerHead:
     """Return the head of the ledger as far as a provider's node has applied it."""
     with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
         return head(connection)
 
 
-def is_quiet(provider: Provider) -> bool:
+def is_idle(provider: DemoProvider) -> bool:
     """Return whether a node has processed all input, published all entries and delivered all answers."""
     waiting = (
         "SELECT EXISTS (SELECT 1 FROM raw WHERE state = 'stored')"
@@ -37,7 +37,7 @@ def is_quiet(provider: Provider) -> bool:
         return False  # not there yet, or busy being recovered
 
 
-def entries_applied(provider: Provider) -> int:
+def entries_applied(provider: DemoProvider) -> int:
     """Return how many ledger entries a node has applied; 0 if its store cannot be read yet."""
     try:
         return head_of(provider).size
@@ -45,7 +45,7 @@ def entries_applied(provider: Provider) -> int:
         return 0
 
 
-def head_deviations(providers: tuple[Provider, ...]) -> Iterator[str]:
+def check_ledger_roots(providers: tuple[DemoProvider, ...]) -> Iterator[str]:
     """Report nodes whose ledger roots differ, or that skipped invalid blocks.
 
     Roots are compared at the shortest ledger, since a node may be one checkpoint ahead of the others.
@@ -56,26 +56,26 @@ def head_deviations(providers: tuple[Provider, ...]) -> Iterator[str]:
         yield f"the ledgers differ at {size} entries: {roots}"
     for provider in providers:
         with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
-            faults = each(
+            faults = fetch_all(
                 connection, "SELECT fault FROM archive WHERE fault NOT NULL AND fault <> 'repeated'"
             )
         if faults:
             yield f"{provider.sp} passed over blocks: {[row[0] for row in faults]}"
 
 
-def _root_at(provider: Provider, size: int) -> str:
+def _root_at(provider: DemoProvider, size: int) -> str:
     with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
         return root(connection, size).hex()
 
 
-def outcome_deviations(providers: tuple[Provider, ...]) -> Iterator[str]:
+def check_outcomes(providers: tuple[DemoProvider, ...]) -> Iterator[str]:
     """Report outcomes that two nodes computed differently, and entries read by the wrong nodes."""
     known: dict[str, tuple[str, str]] = {}
     positions: dict[str, set[int]] = {}
     for provider in providers:
         with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
-            rows = each(connection, "SELECT id, position, outcome FROM outcome")
-            positions[provider.sp] = {row[0] for row in each(connection, "SELECT position FROM said")}
+            rows = fetch_all(connection, "SELECT id, position, outcome FROM outcome")
+            positions[provider.sp] = {row[0] for row in fetch_all(connection, "SELECT position FROM said")}
         for identity, _, outcome in rows:
             other = known.setdefault(identity, (provider.sp, outcome))
             if other[1] != outcome:
@@ -88,19 +88,19 @@ def outcome_deviations(providers: tuple[Provider, ...]) -> Iterator[str]:
         yield f"{first.sp} has read what no other has"
 
 
-def delivery_deviations(provider: Provider, client: DemoClient) -> Iterator[str]:
+def check_deliveries(provider: DemoProvider, client: DemoClient) -> Iterator[str]:
     """Report deliveries that a client missed, received twice, or received though never queued."""
     with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
-        rows = each(
+        rows = fetch_all(
             connection,
             # What the FIX engine refuses by itself is between the engines: the application sees nothing.
             "SELECT id, bytes FROM delivery WHERE client = ? AND id NOT LIKE 'engine-%' ORDER BY number",
             client.firm.client,
         )
-    if isinstance(client, DemoFixClient | MqttClient):
+    if isinstance(client, DemoFixClient | DemoMqttClient):
         queued = Counter(_content(raw) for _, raw in rows)
         came = Counter(_content(native.raw) for native in client.heard())
-    elif isinstance(client, ApiClient):
+    elif isinstance(client, DemoApiClient):
         queued = Counter(row[0] for row in rows)
         came = Counter(native.id for native in client.heard())
     else:

@@ -21,7 +21,7 @@ def _lei(base: str) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Security:
+class DemoSecurity:
     """A listed stock in the demo. code: its Japanese securities code. price: a typical price in yen."""
 
     isin: str
@@ -31,7 +31,7 @@ class Security:
 
 
 @dataclass(frozen=True, slots=True)
-class Fund:
+class DemoFund:
     """A fund in the demo, with its code on the ledger and its name in the manager's own system."""
 
     code: str
@@ -39,7 +39,7 @@ class Fund:
 
 
 @dataclass(frozen=True)
-class Firm:
+class DemoFirm:
     """A broker, asset manager or third party in the demo. sp: its provider. client: its name there."""
 
     name: str
@@ -50,42 +50,42 @@ class Firm:
     letter: str = ""
 
     @cached_property
-    def funds(self) -> tuple[Fund, ...]:
+    def funds(self) -> tuple[DemoFund, ...]:
         """The funds that the firm manages."""
         return tuple(
-            Fund(f"{self.letter}JP{number:03}", f"日本株式{self.letter}{number:02}号")
+            DemoFund(f"{self.letter}JP{number:03}", f"日本株式{self.letter}{number:02}号")
             for number in range(1, FUNDS_PER_MANAGER + 1)
         )
 
 
-BROKER: Final = Firm("約定デモ証券", _lei("9999DEMOBROKER0000"), "DEMOJPJT", "sp1", "broker")
-MANAGER_A: Final = Firm("デモ投信エー", _lei("9999DEMOMANAGERA00"), "DEMAJPJT", "sp2", "manager-a", "A")
-MANAGER_B: Final = Firm("デモ投信ビー", _lei("9999DEMOMANAGERB00"), "DEMBJPJT", "sp3", "manager-b", "B")
-MANAGER_C: Final = Firm("デモ投信シー", _lei("9999DEMOMANAGERC00"), "DEMCJPJT", "sp3", "manager-c", "C")
-MANAGER_D: Final = Firm("デモ投信ディー", _lei("9999DEMOMANAGERD00"), "DEMDJPJT", "sp2", "manager-d", "D")
-MANAGER_E: Final = Firm("デモ投信イー", _lei("9999DEMOMANAGERE00"), "DEMEJPJT", "sp2", "manager-e", "E")
-MANAGER_F: Final = Firm("デモ投信エフ", _lei("9999DEMOMANAGERF00"), "DEMFJPJT", "sp3", "manager-f", "F")
-MANAGER_G: Final = Firm("デモ投信ジー", _lei("9999DEMOMANAGERG00"), "DEMGJPJT", "sp2", "manager-g", "G")
+BROKER: Final = DemoFirm("約定デモ証券", _lei("9999DEMOBROKER0000"), "DEMOJPJT", "sp1", "broker")
+MANAGER_A: Final = DemoFirm("デモ投信エー", _lei("9999DEMOMANAGERA00"), "DEMAJPJT", "sp2", "manager-a", "A")
+MANAGER_B: Final = DemoFirm("デモ投信ビー", _lei("9999DEMOMANAGERB00"), "DEMBJPJT", "sp3", "manager-b", "B")
+MANAGER_C: Final = DemoFirm("デモ投信シー", _lei("9999DEMOMANAGERC00"), "DEMCJPJT", "sp3", "manager-c", "C")
+MANAGER_D: Final = DemoFirm("デモ投信ディー", _lei("9999DEMOMANAGERD00"), "DEMDJPJT", "sp2", "manager-d", "D")
+MANAGER_E: Final = DemoFirm("デモ投信イー", _lei("9999DEMOMANAGERE00"), "DEMEJPJT", "sp2", "manager-e", "E")
+MANAGER_F: Final = DemoFirm("デモ投信エフ", _lei("9999DEMOMANAGERF00"), "DEMFJPJT", "sp3", "manager-f", "F")
+MANAGER_G: Final = DemoFirm("デモ投信ジー", _lei("9999DEMOMANAGERG00"), "DEMGJPJT", "sp2", "manager-g", "G")
 MANAGERS: Final = (MANAGER_A, MANAGER_B, MANAGER_C)
-GUESTS: Final = (MANAGER_D, MANAGER_E, MANAGER_F)
+EXTRA_MANAGERS: Final = (MANAGER_D, MANAGER_E, MANAGER_F)
 """Asset managers that take part in the demo, but by default not in tests and drills."""
-EVERY_GUEST: Final = (*GUESTS, MANAGER_G)
+ALL_EXTRA_MANAGERS: Final = (*EXTRA_MANAGERS, MANAGER_G)
 """The extra asset managers plus G, which uses the API, so that every kind of client is covered."""
 FIRMS: Final = (BROKER, *MANAGERS)
-TRUST_BANK: Final = Firm("デモ信託銀行", MANAGER_B.lei, "", "sp3", "trust-bank")
-LISTENERS: Final = (TRUST_BANK,)
+TRUST_BANK: Final = DemoFirm("デモ信託銀行", MANAGER_B.lei, "", "sp3", "trust-bank")
+THIRD_PARTIES: Final = (TRUST_BANK,)
 """Third parties that send nothing, and get drop copies of the agreed trades of the firm with their LEI."""
 BROKER_CODE: Final = "99901"  # how the CSV files of asset manager A call the broker
 
 SECURITIES: Final = (
-    Security("JP3633400001", "7203", "トヨタ自動車", 2845),
-    Security("JP3435000009", "6758", "ソニーグループ", 3120),
-    Security("JP3902900004", "8306", "三菱UFJフィナンシャル・グループ", 1874),
-    Security("JP3756600007", "7974", "任天堂", 8460),
-    Security("JP3735400008", "9432", "日本電信電話", 151),
-    Security("JP3236200006", "6861", "キーエンス", 63210),
-    Security("JP3788600009", "6501", "日立製作所", 3975),
-    Security("JP399999A008", "999A", "架空ゲノム", 733),  # made up: a code of the kind that has letters
+    DemoSecurity("JP3633400001", "7203", "トヨタ自動車", 2845),
+    DemoSecurity("JP3435000009", "6758", "ソニーグループ", 3120),
+    DemoSecurity("JP3902900004", "8306", "三菱UFJフィナンシャル・グループ", 1874),
+    DemoSecurity("JP3756600007", "7974", "任天堂", 8460),
+    DemoSecurity("JP3735400008", "9432", "日本電信電話", 151),
+    DemoSecurity("JP3236200006", "6861", "キーエンス", 63210),
+    DemoSecurity("JP3788600009", "6501", "日立製作所", 3975),
+    DemoSecurity("JP399999A008", "999A", "架空ゲノム", 733),  # made up: a code of the kind that has letters
 )
 
 PROVIDERS: Final[tuple[str, ...]] = ("sp1", "sp2", "sp3")
@@ -99,7 +99,7 @@ RULES: Final = {
 """The matching rules between the broker and each manager; everything else must match exactly."""
 
 
-def plan(guests: tuple[Firm, ...] = ()) -> dict[str, Any]:
+def build_network_plan(guests: tuple[DemoFirm, ...] = ()) -> dict[str, Any]:
     """Build the demo network's founding plan, without keys. guests: additional asset managers."""
     managers = (*MANAGERS, *guests)
     return {
@@ -114,13 +114,13 @@ def plan(guests: tuple[Firm, ...] = ()) -> dict[str, Any]:
     }
 
 
-def _institution(firm: Firm) -> dict[str, Any]:
+def _institution(firm: DemoFirm) -> dict[str, Any]:
     role = "broker" if firm is BROKER else "investor"
     codes = [{"code": BROKER_CODE, "issuer": "TSE"}] if firm is BROKER else []
     return {"lei": firm.lei, "name": firm.name, "role": role, "bic": firm.bic, "codes": codes}
 
 
-def _fund(manager: Firm, fund: Fund) -> dict[str, Any]:
+def _fund(manager: DemoFirm, fund: DemoFund) -> dict[str, Any]:
     scheme = AccountScheme.PROPRIETARY.value
     alias = {"code": fund.name, "scheme": scheme}
     return {

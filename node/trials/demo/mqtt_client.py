@@ -4,23 +4,23 @@ import asyncio
 from pathlib import Path
 from typing import Final
 
-from adapters.link import Arrival, ClientAwayError, Delivery
+from adapters.link import Arrival, ClientUnreachableError, Delivery
 from adapters.links.mqtt.link import MqttLink
 from adapters.links.mqtt.settings import MqttLinkSettings
-from node.clients.links import NothingRefused
-from node.trials.demo.clients import AWAY_SECONDS, Native
-from node.trials.demo.market import Firm
-from node.trials.demo.providers import Provider
-from node.trials.demo.scenario import Sending
+from node.clients.links import NullRejectionHandler
+from node.trials.demo.clients import AWAY_SECONDS, RawAnswer
+from node.trials.demo.market import DemoFirm
+from node.trials.demo.providers import DemoProvider
+from node.trials.demo.scenario import DemoPayload
 
 _STATUS: Final = (b"up", b"down")
 """The node's status messages, which arrive on the same topic as this client's answers."""
 
 
-class MqttClient:
+class DemoMqttClient:
     """A simulated firm on MQTT. It connects once the node has created its password."""
 
-    def __init__(self, firm: Firm, provider: Provider, folder: Path) -> None:
+    def __init__(self, firm: DemoFirm, provider: DemoProvider, folder: Path) -> None:
         self.firm = firm
         self.answers: tuple[Path, ...] = (folder / "received.json",)
         self._heard: dict[str, bytes] = {}
@@ -37,7 +37,7 @@ class MqttClient:
             out_topic=f"{firm.client}/in",
         )
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        self._link = MqttLink({firm.client: settings}, folder / "session", NothingRefused())
+        self._link = MqttLink({firm.client: settings}, folder / "session", NullRejectionHandler())
 
     async def run(self) -> None:
         """Serve until cancelled."""
@@ -49,17 +49,17 @@ class MqttClient:
         """Return whether the node has announced that it is up."""
         return self._is_served
 
-    async def send(self, sending: Sending) -> None:
+    async def send(self, sending: DemoPayload) -> None:
         """Publish the message, retrying while the MQTT broker is down."""
         while True:
             try:
                 return await self._link.send(Delivery(sending.name, self.firm.client, "message", sending.raw))
-            except ClientAwayError:
+            except ClientUnreachableError:
                 await asyncio.sleep(AWAY_SECONDS)
 
-    def heard(self) -> list[Native]:
+    def heard(self) -> list[RawAnswer]:
         """Return all answers received so far, in order."""
-        return [Native(origin, raw) for origin, raw in self._heard.items()]
+        return [RawAnswer(origin, raw) for origin, raw in self._heard.items()]
 
     async def _receive(self, arrival: Arrival) -> None:
         self._is_served = self._is_served or arrival.raw == _STATUS[0]

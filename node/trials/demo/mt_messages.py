@@ -3,35 +3,35 @@
 from collections.abc import Iterator
 from typing import Any, Final
 
-from adapters.format import Decoded, Fields
-from adapters.formats.swift_mt.format import SwiftMt
+from adapters.format import Fields, NativeMessage
+from adapters.formats.swift_mt.format import SwiftMtFormat
 from canonical.amounts import plain
-from node.trials.demo.figures import DemoFigures, Share
+from node.trials.demo.figures import DemoAllocation, DemoFigures
 from node.trials.demo.market import BROKER, MANAGER_D, MARKET, PROVIDER_BICS, SETTLEMENT_DATE, TRADE_DATE
 
 ALLOCATION, CONFIRMATION, AFFIRMATION, STATUS = "MT514", "MT515", "MT517", "MT509"
-_MT: Final = SwiftMt()
+_MT: Final = SwiftMtFormat()
 
 
-def messages(reference: str, figures: DemoFigures) -> list[Fields]:
+def build_messages(reference: str, figures: DemoFigures) -> list[Fields]:
     """Build one MT514 for each fund, linked by the block's reference."""
     total = len(figures.shares)
     return [_fund(reference, number, total, figures, s) for number, s in enumerate(figures.shares, start=1)]
 
 
-def written(given: list[Fields]) -> bytes:
+def encode_file(given: list[Fields]) -> bytes:
     """Encode MT514 messages as one file."""
-    return _MT.encode([Decoded(ALLOCATION, fields) for fields in given])
+    return _MT.encode([NativeMessage(ALLOCATION, fields) for fields in given])
 
 
-def decoded(raw: bytes) -> tuple[Decoded, ...]:
+def decode_file(raw: bytes) -> tuple[NativeMessage, ...]:
     """Decode the SWIFT MT messages in a received file."""
     return _MT.decode(raw)
 
 
-def affirmations(raw: bytes) -> Iterator[tuple[str, bytes]]:
+def build_affirmations(raw: bytes) -> Iterator[tuple[str, bytes]]:
     """Yield a name and an MT517 affirmation for each MT515 confirmation in a received file."""
-    for one in decoded(raw):
+    for one in decode_file(raw):
         if one.message == CONFIRMATION:
             general: Any = one.fields["GENL"]
             confirmed = general["20SEME"]["reference"]
@@ -39,7 +39,7 @@ def affirmations(raw: bytes) -> Iterator[tuple[str, bytes]]:
             yield reference.replace("/", "-"), _MT.encode([_affirmation(reference, confirmed)])
 
 
-def _affirmation(reference: str, confirmed: str) -> Decoded:
+def _affirmation(reference: str, confirmed: str) -> NativeMessage:
     link: Fields = {"13LINK": {"number": CONFIRMATION.removeprefix("MT")}, "20RELA": {"reference": confirmed}}
     general: Fields = {
         "20SEME": {"reference": reference},
@@ -48,10 +48,10 @@ def _affirmation(reference: str, confirmed: str) -> Decoded:
         "LINK": [link],
     }
     fields: dict[str, Any] = {"header": _header(), "GENL": general}
-    return Decoded(AFFIRMATION, fields)
+    return NativeMessage(AFFIRMATION, fields)
 
 
-def _fund(block: str, number: int, total: int, figures: DemoFigures, share: Share) -> dict[str, Any]:
+def _fund(block: str, number: int, total: int, figures: DemoFigures, share: DemoAllocation) -> dict[str, Any]:
     order = [{"13LINK": {"number": "502"}, "20RELA": {"reference": figures.order}}] if figures.order else []
     buyer, seller = (MANAGER_D, BROKER) if figures.buys else (BROKER, MANAGER_D)
     return {

@@ -27,7 +27,7 @@ for command in commands:
 
 
 @dataclass(frozen=True, slots=True)
-class Program:
+class YakujoProgram:
     """The `yakujo` command of one release, run as a subprocess.
 
     environment: all of its environment variables. folder: its working directory; None for the current one.
@@ -65,7 +65,7 @@ class Program:
                 self.run(*command)
             return
         given = [str(interpreter), "-P", "-c", _ONE_PROCESS, executable]
-        Program(tuple(given), self.environment, self.folder).run(*(json.dumps(one) for one in commands))
+        YakujoProgram(tuple(given), self.environment, self.folder).run(*(json.dumps(one) for one in commands))
 
     async def start(self, folder: Path, log: Path, more: Mapping[str, str]) -> asyncio.subprocess.Process:
         """Start a node's daemon in its own session, so that only the caller receives Ctrl-C."""
@@ -81,12 +81,12 @@ class Program:
             )
 
 
-def this_program() -> Program:
+def current_program() -> YakujoProgram:
     """Return the `yakujo` command of the running release."""
-    return Program((sys.executable, "-m", "node"), os.environ)
+    return YakujoProgram((sys.executable, "-m", "node"), os.environ)
 
 
-def program_in(folder: Path) -> Program:
+def find_program(folder: Path) -> YakujoProgram:
     """Find the `yakujo` command installed in a folder. Raises DemoError if there is none.
 
     Its environment and working directory keep it from importing this release's packages.
@@ -97,4 +97,4 @@ def program_in(folder: Path) -> Program:
         raise DemoError(f"no program in {folder}: name the folder that has {' or '.join(PLACES)} in it")
     ours = ("PYTHON", "VIRTUAL_ENV", "YAKUJO_")
     environment = {name: value for name, value in os.environ.items() if not name.startswith(ours)}
-    return Program((str(found),), environment, found.parent)
+    return YakujoProgram((str(found),), environment, found.parent)

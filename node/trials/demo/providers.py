@@ -16,10 +16,10 @@ from typing import Final
 
 import psutil
 
-from adapters.orphaned_process import end_orphan
+from adapters.orphaned_process import stop_orphan
 from node.trials.demo.errors import DemoError
-from node.trials.demo.market import Firm
-from node.trials.demo.program import this_program
+from node.trials.demo.market import DemoFirm
+from node.trials.demo.program import current_program
 
 END_SECONDS: Final = 30.0
 
@@ -36,13 +36,13 @@ class ProviderProcess(StrEnum):
 
 _CHILDREN: Final = {
     ProviderProcess.FIX: "adapters.links.fix.engine",
-    ProviderProcess.JUDGE: "node.judges.judge",
-    ProviderProcess.READER: "node.inbound.reader",
+    ProviderProcess.JUDGE: "node.judges.match_worker",
+    ProviderProcess.READER: "node.inbound.parse_worker",
 }
 """The module that each kind of child process of the daemon runs."""
 
 
-class Provider:
+class DemoProvider:
     """One service provider of the demo or a drill: its folder, ports and daemon process.
 
     fix_port, mqtt_port, api_port: for its clients. page_port: for their users. staff: firms by user name.
@@ -64,9 +64,9 @@ class Provider:
         self.mqtt_port = mqtt_port
         self.api_port = api_port
         self.page_port = page_port
-        self.staff: dict[str, Firm] = {}
+        self.staff: dict[str, DemoFirm] = {}
         self.environment: dict[str, str] = {}
-        self.program = this_program()
+        self.program = current_program()
         self._process: asyncio.subprocess.Process | None = None
 
     @property
@@ -138,18 +138,18 @@ class Provider:
                 await process.wait()
         self._process = None
         for folder in (self.data / "nats", self.data / "mqtt" / "broker"):
-            await end_orphan(folder / "nats.pid", str(folder / "nats.conf"), END_SECONDS)
+            await stop_orphan(folder / "nats.pid", str(folder / "nats.conf"), END_SECONDS)
 
-    def has(self, part: ProviderProcess) -> bool:
+    def has_process(self, part: ProviderProcess) -> bool:
         """Return whether the provider currently has a process of this kind."""
-        return self._found(part) is not None
+        return self._find_pid(part) is not None
 
     def _pid_of(self, part: ProviderProcess) -> int:
-        if (pid := self._found(part)) is None:
+        if (pid := self._find_pid(part)) is None:
             raise DemoError(f"{self.sp} has no {part} at present")
         return pid
 
-    def _found(self, part: ProviderProcess) -> int | None:
+    def _find_pid(self, part: ProviderProcess) -> int | None:
         """Find a process by its command line, since a pid file may name an unrelated process by now."""
         daemon = self._process.pid if self._process is not None else None
         if part is ProviderProcess.DAEMON and daemon is not None:

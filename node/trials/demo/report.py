@@ -8,21 +8,29 @@ from pathlib import Path
 from pydantic import BaseModel, ConfigDict
 
 from node.trials.demo import csv_messages
-from node.trials.demo.answers import MISMATCHED, REFUSED, HeardAnswer
+from node.trials.demo.answers import MISMATCHED, REFUSED, ParsedAnswer
 from node.trials.demo.custodians import (
     INSTRUCTING,
-    Instruction,
-    due_instructions,
-    instructed,
-    instruction_deviations,
-    instruction_files,
+    DemoInstruction,
+    check_instructions,
+    count_expected_instructions,
+    list_instruction_files,
+    parse_instructions,
 )
 from node.trials.demo.figures import BLOCK
 from node.trials.demo.ledger_view import head_of
-from node.trials.demo.market import BROKER, FIRMS, GUESTS, LISTENERS, MANAGER_A, MANAGERS, Firm
-from node.trials.demo.scenario import Block
-from node.trials.demo.secrecy import foreign_words, found_in
-from node.trials.demo.stage import Demo
+from node.trials.demo.market import (
+    BROKER,
+    EXTRA_MANAGERS,
+    FIRMS,
+    MANAGER_A,
+    MANAGERS,
+    THIRD_PARTIES,
+    DemoFirm,
+)
+from node.trials.demo.runner import Demo
+from node.trials.demo.scenario import ScenarioBlock
+from node.trials.demo.secrecy import foreign_words, search_files
 
 FORMATS = {
     "broker": "FIX 4.4",
@@ -59,7 +67,7 @@ class FieldCount(DemoReportPart):
     example: str
 
 
-class ReportedRefusal(DemoReportPart):
+class DemoRejection(DemoReportPart):
     """A rejection of a demo message, as reported to the client that sent it."""
 
     client: str
@@ -90,7 +98,7 @@ class NodeHead(DemoReportPart):
     chain: str
 
 
-class Secrecy(DemoReportPart):
+class PlaintextSearch(DemoReportPart):
     """The result of searching a provider's disk for plaintext of relationships it is not party to.
 
     words: how many were sought. found: in this node's files. found_at_party: at a node that may read them.
@@ -104,7 +112,7 @@ class Secrecy(DemoReportPart):
     found_at_party: int
 
 
-class Seconds(DemoReportPart):
+class DemoDurations(DemoReportPart):
     """The seconds that the demo spent starting, playing the scenario and checking the results."""
 
     start: float
@@ -127,20 +135,20 @@ class DemoReport(DemoReportPart):
     duplicates_refused: int
     stories: tuple[StoryCount, ...]
     mismatched: tuple[FieldCount, ...]
-    refused: tuple[ReportedRefusal, ...]
+    refused: tuple[DemoRejection, ...]
     clients: tuple[ClientCount, ...]
     heads: tuple[NodeHead, ...]
-    secrecy: tuple[Secrecy, ...]
+    secrecy: tuple[PlaintextSearch, ...]
     deviations: tuple[str, ...]
-    seconds: Seconds
+    seconds: DemoDurations
     folder: str | None
 
 
-def report_of(demo: Demo, seed: int, seconds: Seconds, kept: Path | None) -> DemoReport:
+def build_report(demo: Demo, seed: int, seconds: DemoDurations, kept: Path | None) -> DemoReport:
     """Build the report of a demo that has become idle and is still running."""
     told = Counter(chain.from_iterable(_instructed(demo)))
-    due = due_instructions(demo.scenario.blocks, INSTRUCTING)
-    deviations = [*demo.deviations(), *instruction_deviations(due, told)]
+    due = count_expected_instructions(demo.scenario.blocks, INSTRUCTING)
+    deviations = [*demo.deviations(), *check_instructions(due, told)]
     secrecy = tuple(_secrecy(demo))
     refused = tuple(_refusals(demo))
     return DemoReport(
@@ -154,7 +162,7 @@ def report_of(demo: Demo, seed: int, seconds: Seconds, kept: Path | None) -> Dem
         stories=tuple(_stories(demo)),
         mismatched=tuple(_fields(demo)),
         refused=refused,
-        clients=tuple(_client(demo, firm, kept) for firm in (*FIRMS, *GUESTS, *LISTENERS)),
+        clients=tuple(_client(demo, firm, kept) for firm in (*FIRMS, *EXTRA_MANAGERS, *THIRD_PARTIES)),
         heads=tuple(_head(demo, sp) for sp in demo.providers),
         secrecy=secrecy,
         deviations=tuple(deviations),
@@ -163,14 +171,14 @@ def report_of(demo: Demo, seed: int, seconds: Seconds, kept: Path | None) -> Dem
     )
 
 
-def _instructed(demo: Demo) -> Iterator[Iterator[Instruction]]:
+def _instructed(demo: Demo) -> Iterator[Iterator[DemoInstruction]]:
     for firm in INSTRUCTING:
-        yield instructed(firm, instruction_files(firm, demo.providers[firm.sp]))
+        yield parse_instructions(firm, list_instruction_files(firm, demo.providers[firm.sp]))
 
 
 def _stories(demo: Demo) -> Iterator[StoryCount]:
     wrong = demo.verdict.deviations().keys()
-    by_story: dict[str, list[Block]] = {}
+    by_story: dict[str, list[ScenarioBlock]] = {}
     for block in demo.scenario.blocks:
         by_story.setdefault(block.story, []).append(block)
     for story, blocks in sorted(by_story.items(), key=lambda item: -len(item[1])):
@@ -194,10 +202,10 @@ def _fields(demo: Demo) -> Iterator[FieldCount]:
         yield FieldCount(field=name, times=len(places), example=examples[name])
 
 
-def _refusals(demo: Demo) -> Iterator[ReportedRefusal]:
+def _refusals(demo: Demo) -> Iterator[DemoRejection]:
     for client, answer in _all_heard(demo):
         if answer.status == REFUSED:
-            yield ReportedRefusal(
+            yield DemoRejection(
                 client=client,
                 format=FORMATS[client],
                 reference=answer.reference,
@@ -205,7 +213,7 @@ def _refusals(demo: Demo) -> Iterator[ReportedRefusal]:
             )
 
 
-def _client(demo: Demo, firm: Firm, kept: Path | None) -> ClientCount:
+def _client(demo: Demo, firm: DemoFirm, kept: Path | None) -> ClientCount:
     return ClientCount(
         client=firm.client,
         name=firm.name,
@@ -218,7 +226,7 @@ def _client(demo: Demo, firm: Firm, kept: Path | None) -> ClientCount:
     )
 
 
-def _example(demo: Demo, firm: Firm) -> str:
+def _example(demo: Demo, firm: DemoFirm) -> str:
     """Return a raw answer on one line, preferably a mismatch; FIX fields are separated by "|"."""
     told = [heard for client, heard in _all_heard(demo) if client == firm.client]
     told.sort(key=lambda heard: heard.status != MISMATCHED)
@@ -232,24 +240,24 @@ def _head(demo: Demo, sp: str) -> NodeHead:
     return NodeHead(provider=sp, blocks=head.sequence, entries=head.size, chain=head.root)
 
 
-def _secrecy(demo: Demo) -> Iterator[Secrecy]:
+def _secrecy(demo: Demo) -> Iterator[PlaintextSearch]:
     """Search each provider's disk for plaintext, except the broker's, which is party to all trades."""
     words = {sp: foreign_words(demo.scenario, sp) for sp in demo.providers if sp != BROKER.sp}
-    at_party = found_in(demo.providers[BROKER.sp].data, set().union(*words.values()))
+    at_party = search_files(demo.providers[BROKER.sp].data, set().union(*words.values()))
     for sp, foreign in words.items():
-        yield Secrecy(
+        yield PlaintextSearch(
             provider=sp,
             relationships=tuple(
-                f"{BROKER.client} and {m.client}" for m in (*MANAGERS, *GUESTS) if m.sp != sp
+                f"{BROKER.client} and {m.client}" for m in (*MANAGERS, *EXTRA_MANAGERS) if m.sp != sp
             ),
             words=len(foreign),
-            found=tuple(sorted(found_in(demo.providers[sp].folder, foreign))),
+            found=tuple(sorted(search_files(demo.providers[sp].folder, foreign))),
             party=BROKER.sp,
             found_at_party=len(at_party & foreign),
         )
 
 
-def _all_heard(demo: Demo) -> Iterator[tuple[str, HeardAnswer]]:
+def _all_heard(demo: Demo) -> Iterator[tuple[str, ParsedAnswer]]:
     for (client, _), answers in demo.verdict.heard.items():
         for heard in answers:
             yield client, heard

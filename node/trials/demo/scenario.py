@@ -14,7 +14,7 @@ UNKNOWN = "UNKNOWN"
 
 
 @dataclass(frozen=True, slots=True)
-class Sending:
+class DemoPayload:
     """One FIX message or file that a demo client sends.
 
     name: the file's name, or the delivery id for FIX.
@@ -26,7 +26,7 @@ class Sending:
 
 
 @dataclass(frozen=True, slots=True)
-class Expected:
+class ExpectedAnswers:
     """The answers that a demo client must receive about one of its references.
 
     received: the number of receipts. refusals: for each rejection, the texts that it must contain. final: the
@@ -49,7 +49,7 @@ class Expected:
 
 
 @dataclass(slots=True)
-class Block:
+class ScenarioBlock:
     """One block trade of the demo's scenario, with its messages and expected answers.
 
     story: "matched", "mismatched", "refused", "duplicate", "cancelled" or "replaced". affirms: whether
@@ -61,8 +61,8 @@ class Block:
     client: str
     story: str
     detail: str = ""
-    sendings: list[Sending] = field(default_factory=list)
-    expected: list[Expected] = field(default_factory=list)
+    sendings: list[DemoPayload] = field(default_factory=list)
+    expected: list[ExpectedAnswers] = field(default_factory=list)
     affirms: dict[str, bool] = field(default_factory=dict)
     figures: list[DemoFigures] = field(default_factory=list)
     agreed: DemoFigures | None = None
@@ -72,23 +72,23 @@ class Block:
 class Scenario:
     """All block trades of a demo or drill, in the order in which they are sent."""
 
-    blocks: tuple[Block, ...]
+    blocks: tuple[ScenarioBlock, ...]
 
-    def sendings(self, client: str) -> Iterator[Sending]:
+    def sendings(self, client: str) -> Iterator[DemoPayload]:
         """Yield the messages and files that one client sends, in order."""
         for block in self.blocks:
             yield from (sending for sending in block.sendings if sending.client == client)
 
     @property
-    def expected(self) -> dict[tuple[str, str], Expected]:
+    def expected(self) -> dict[tuple[str, str], ExpectedAnswers]:
         """The expected answers of all blocks, by client and reference."""
-        found: dict[tuple[str, str], Expected] = {}
+        found: dict[tuple[str, str], ExpectedAnswers] = {}
         for block in self.blocks:
-            expect(found, block)
+            add_expected_answers(found, block)
         return found
 
 
-def expect(found: dict[tuple[str, str], Expected], block: Block) -> None:
+def add_expected_answers(found: dict[tuple[str, str], ExpectedAnswers], block: ScenarioBlock) -> None:
     """Add a block's expected answers to `found`, by client and reference."""
     for expected in block.expected:
         key = (expected.client, expected.reference)

@@ -13,8 +13,8 @@ from typing import Final
 from node.setup.node_folder import NETWORK_FILE
 from node.trade_index.file import INDEX_FILE
 from node.trials.demo.figures import DemoFigures
-from node.trials.demo.market import GUESTS, MANAGERS
-from node.trials.demo.scenario import Block, Scenario
+from node.trials.demo.market import EXTRA_MANAGERS, MANAGERS
+from node.trials.demo.scenario import Scenario, ScenarioBlock
 
 AMOUNT_DIGITS_MIN: Final = 7
 ENCODINGS: Final = ("utf-8", "cp932", "utf-16-le", "utf-16-be")
@@ -34,7 +34,7 @@ _WITH_MASTER_DATA: Final = (NETWORK_FILE, INDEX_FILE, f"{INDEX_FILE}-wal")
 """Files that may hold fund names: all members can read them, and the trade index needs them for search."""
 
 
-def words_of(scenario: Scenario, clients: Iterable[str]) -> set[str]:
+def collect_words(scenario: Scenario, clients: Iterable[str]) -> set[str]:
     """Collect the references, accounts, fund names and amounts in these asset managers' blocks."""
     chosen = set(clients)
     found: set[str] = set()
@@ -46,12 +46,12 @@ def words_of(scenario: Scenario, clients: Iterable[str]) -> set[str]:
 
 def foreign_words(scenario: Scenario, sp: str) -> set[str]:
     """Return the search words that occur only in relationships that provider `sp` is not party to."""
-    own = {manager.client for manager in (*MANAGERS, *GUESTS) if manager.sp == sp}
-    others = {manager.client for manager in (*MANAGERS, *GUESTS)} - own
-    return words_of(scenario, others) - words_of(scenario, own)
+    own = {manager.client for manager in (*MANAGERS, *EXTRA_MANAGERS) if manager.sp == sp}
+    others = {manager.client for manager in (*MANAGERS, *EXTRA_MANAGERS)} - own
+    return collect_words(scenario, others) - collect_words(scenario, own)
 
 
-def found_in(folder: Path, words: Iterable[str]) -> set[str]:
+def search_files(folder: Path, words: Iterable[str]) -> set[str]:
     """Return the `words` found in files below `folder`, ignoring master data where it belongs."""
     search, network = _Search(words), folder / NETWORK_FILE
     master_data = set(search.in_bytes(network.read_bytes())) if network.exists() else set[str]()
@@ -63,7 +63,7 @@ def found_in(folder: Path, words: Iterable[str]) -> set[str]:
     return found
 
 
-def _words(block: Block) -> Iterator[str]:
+def _words(block: ScenarioBlock) -> Iterator[str]:
     yield from (expected.reference for expected in block.expected)
     yield from block.affirms
     for figures in block.figures:

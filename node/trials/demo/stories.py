@@ -8,35 +8,37 @@ from typing import Final
 
 from canonical.message import part_reference
 from node.trials.demo import fix_messages, native_messages
-from node.trials.demo.book import Book
 from node.trials.demo.faults import CsvFault, FixFault, IsoFault
 from node.trials.demo.figures import (
     DemoFigures,
     Differences,
-    differences,
+    compare_figures,
+    with_extra_charges,
     with_price,
     with_quantity,
-    with_share,
 )
-from node.trials.demo.market import MANAGER_A, MANAGER_C, MANAGER_D, Firm
-from node.trials.demo.native_messages import BrokerReporting, Message
-from node.trials.demo.scenario import UNKNOWN, Block, Expected
+from node.trials.demo.market import MANAGER_A, MANAGER_C, MANAGER_D, DemoFirm
+from node.trials.demo.native_messages import BrokerReporting, DemoMessage
+from node.trials.demo.random_trades import DemoTradeGenerator
+from node.trials.demo.scenario import UNKNOWN, ExpectedAnswers, ScenarioBlock
 
 MISMATCHES: Final[dict[str, Callable[[DemoFigures], DemoFigures]]] = {
     "quantity": lambda figures: with_quantity(figures, 100),
     "price": lambda figures: with_price(figures, Decimal("0.1")),
-    "commission": lambda figures: with_share(figures, commission=1),
-    "consumption tax": lambda figures: with_share(figures, tax=1),
-    "net, by a fee": lambda figures: with_share(figures, fee=500),
+    "commission": lambda figures: with_extra_charges(figures, commission=1),
+    "consumption tax": lambda figures: with_extra_charges(figures, tax=1),
+    "net, by a fee": lambda figures: with_extra_charges(figures, fee=500),
 }
 NOT_AFFIRMED: Final = "not our trade"
 OTHER_CONTENT: Final = "used for other content"
 
 
-class Teller:
+class StoryBuilder:
     """A builder that fills a scenario block with messages and expected answers. way: the broker's."""
 
-    def __init__(self, book: Book, block: Block, manager: Firm, way: BrokerReporting) -> None:
+    def __init__(
+        self, book: DemoTradeGenerator, block: ScenarioBlock, manager: DemoFirm, way: BrokerReporting
+    ) -> None:
         self._book = book
         self._block = block
         self._manager = manager
@@ -60,22 +62,22 @@ class Teller:
     def calculated(self) -> None:
         """Script a trade in which manager C only allocates, and accepts the amounts of the agreed rules."""
         self._broker(self._figures, "matched")
-        split = native_messages.investors(
+        split = native_messages.build_investor_message(
             self._reference("I"), self._manager, self._figures, own_figures=False
         )
-        said = replace(split, content=fix_messages.calculated(split.content))
-        self._say(said, Expected(said.client, said.reference, final="matched"))
+        said = replace(split, content=fix_messages.mark_as_calculated(split.content))
+        self._add(said, ExpectedAnswers(said.client, said.reference, final="matched"))
         self._block.figures.append(self._figures)
 
-    def affirmed(self) -> None:
+    def script_affirmation(self) -> None:
         """Script a trade in which asset manager C or D allocates and affirms the broker's figures."""
         self._affirmed(refused="")
 
-    def not_affirmed(self) -> None:
+    def script_disaffirmation(self) -> None:
         """Script a trade in which asset manager C does not affirm one fund's figures."""
         self._affirmed(refused=self._figures.shares[-1].fund.code)
 
-    def mismatched(self, detail: str) -> None:
+    def script_mismatch(self, detail: str) -> None:
         """Script a trade in which the asset manager's figures differ in `detail`, such as "price"."""
         if detail == "quantity":  # by its economics alone nobody could say that it is the same trade
             self._figures = replace(self._figures, order=self._reference("N"))
@@ -84,7 +86,7 @@ class Teller:
         self._broker(self._figures, "mismatched", found)
         self._investor(theirs, "mismatched", found)
 
-    def repeated(self, *, by_broker: bool) -> None:
+    def script_duplicate(self, *, by_broker: bool) -> None:
         """Script a trade in which one side sends a message twice; it must count once."""
         messages = self._broker(self._figures, "matched")
         said = self._investor(self._figures, "matched")
@@ -95,16 +97,16 @@ class Teller:
         self._block.sendings.append(again.sending(times=2))
         self._expect_again(again)
 
-    def reused(self, *, by_broker: bool) -> None:
+    def script_reused_reference(self, *, by_broker: bool) -> None:
         """Script a trade in which one side reuses a reference for other content, which is rejected."""
         messages = self._broker(self._figures, "matched")
         said = self._investor(self._figures, "matched")
-        other = with_share(self._figures, commission=3)
+        other = with_extra_charges(self._figures, commission=3)
         if by_broker:
             again = self._broker_messages(other)[-1]
             assert again.reference == messages[-1].reference
         else:
-            again = native_messages.investors(said.reference, self._manager, other)
+            again = native_messages.build_investor_message(said.reference, self._manager, other)
         self._block.sendings.append(again.sending(times=2))
         self._expect_refusal(again, OTHER_CONTENT)
 
@@ -115,31 +117,31 @@ class Teller:
             [said] = self._broker(self._figures, "")
         else:
             said = self._investor(self._figures, "")
-        back = native_messages.cancelling(said, f"{said.reference}X")
-        self._say(back, Expected(back.client, back.reference, final="cancelled"))
+        back = native_messages.build_cancellation(said, f"{said.reference}X")
+        self._add(back, ExpectedAnswers(back.client, back.reference, final="cancelled"))
         self._block.expected = [
             replace(one, taken_back=True) if one.reference == said.reference else one
             for one in self._block.expected
         ]
 
-    def replaced(self, *, by_broker: bool) -> None:
+    def script_replacement(self, *, by_broker: bool) -> None:
         """Script a trade in which one side sends a wrong commission and then replaces the message."""
-        wrong = with_share(self._figures, commission=7)
+        wrong = with_extra_charges(self._figures, commission=7)
         if by_broker:
             self._way = BrokerReporting.REPORT
             [said] = self._broker(wrong, "", passing=True)
             self._investor(self._figures, "matched", passing=True)
-            right = native_messages.brokers(
+            right = native_messages.build_broker_messages(
                 BrokerReporting.REPORT, f"{said.reference}R", self._manager, self._figures
             )[0]
         else:
             self._broker(self._figures, "matched", passing=True)
             said = self._investor(wrong, "", passing=True)
-            right = native_messages.investors(f"{said.reference}R", self._manager, self._figures)
-        right = native_messages.replacing(right, said.reference)
-        self._say(right, Expected(right.client, right.reference, final="matched", passing=True))
+            right = native_messages.build_investor_message(f"{said.reference}R", self._manager, self._figures)
+        right = native_messages.mark_as_replacement(right, said.reference)
+        self._add(right, ExpectedAnswers(right.client, right.reference, final="matched", passing=True))
 
-    def refused_fix(self, fault: FixFault, *, by_broker: bool, mended: bool) -> None:
+    def script_fix_rejection(self, fault: FixFault, *, by_broker: bool, mended: bool) -> None:
         """Script a rejected FIX message; if `mended`, it is resent under the same reference and matches."""
         self._way = BrokerReporting.REPORT
         sound = (
@@ -150,7 +152,7 @@ class Teller:
         self._block.sendings.append(replace(sound, content=fields).sending(times=2))
         self._refused(sound, fault.names, mended=mended)
 
-    def refused_csv(self, fault: CsvFault, *, mended: bool) -> None:
+    def script_csv_rejection(self, fault: CsvFault, *, mended: bool) -> None:
         """Script a rejected CSV file; if `mended`, it is corrected, resent and matches."""
         sound = self._investor_message(self._figures)
         rows = deepcopy(sound.content)
@@ -158,7 +160,7 @@ class Teller:
         self._block.sendings.append(replace(sound, content=rows).sending(times=2))
         self._refused(sound, fault.names, mended=mended)
 
-    def refused_iso(self, fault: IsoFault, *, mended: bool) -> None:
+    def script_iso_rejection(self, fault: IsoFault, *, mended: bool) -> None:
         """Script a rejected ISO 20022 file; if only one message is rejected, the others wait for it."""
         sound = self._investor_message(self._figures)
         sending = sound.sending(times=2)
@@ -167,7 +169,7 @@ class Teller:
             last = replace(sound, content=sound.content[-1:])
             self._broker(self._figures, "matched")
             self._block.sendings.append(last.sending(times=3))
-            expected = Expected(sound.client, sound.reference, 0, (fault.names,), final="matched")
+            expected = ExpectedAnswers(sound.client, sound.reference, 0, (fault.names,), final="matched")
             self._block.expected.append(expected)
         else:
             self._refused(sound, fault.names, mended=mended)
@@ -176,7 +178,7 @@ class Teller:
             for each in self._block.expected
         ]
 
-    def unreadable(self, raw: bytes, names: tuple[str, ...]) -> None:
+    def script_unreadable_file(self, raw: bytes, names: tuple[str, ...]) -> None:
         """Script a wholly unreadable file, whose rejection must contain `names`."""
         suffix = "csv" if self._manager is MANAGER_A else "xml"
         name = f"{self._reference('I')}.{suffix}"
@@ -184,17 +186,19 @@ class Teller:
         self._block.sendings.append(
             replace(self._investor_message(self._figures).sending(), name=name, raw=raw)
         )
-        self._block.expected.append(Expected(client, UNKNOWN, 0, (names,)))
+        self._block.expected.append(ExpectedAnswers(client, UNKNOWN, 0, (names,)))
 
     def _affirmed(self, refused: str) -> None:
         found: Differences = {(refused, "affirmation"): ("none", NOT_AFFIRMED)} if refused else {}
         final = "mismatched" if refused else "matched"
         messages = self._broker(self._figures, final, found)
-        said = native_messages.investors(
+        said = native_messages.build_investor_message(
             self._reference("I"), self._manager, self._figures, own_figures=False
         )
         received = len(self._figures.shares) if self._manager is MANAGER_D else 1  # of so many messages
-        self._say(said, Expected(said.client, said.reference, received, final=final, differences=found))
+        self._add(
+            said, ExpectedAnswers(said.client, said.reference, received, final=final, differences=found)
+        )
         accounts = [share.fund.code for share in self._figures.shares]
         names = [message.reference for message in messages if message.account]
         if not names:  # the copies of a report of all funds, one per fund
@@ -204,47 +208,51 @@ class Teller:
 
     def _broker(
         self, figures: DemoFigures, final: str, found: Differences | None = None, *, passing: bool = False
-    ) -> list[Message]:
+    ) -> list[DemoMessage]:
         """Add the broker's messages and expected answers to the block; return the messages."""
         messages = self._broker_messages(figures)
         for message in messages:
-            concerned = message.concerns(found or {})
+            concerned = message.filter_differences(found or {})
             # A confirmation of one fund is done when that fund is, whatever becomes of the others.
             own = "matched" if final and message.account and not concerned else final
-            self._say(message, Expected(message.client, message.reference, 1, (), own, concerned, passing))
+            self._add(
+                message, ExpectedAnswers(message.client, message.reference, 1, (), own, concerned, passing)
+            )
         self._block.figures.append(figures)
         return messages
 
     def _investor(
         self, figures: DemoFigures, final: str, found: Differences | None = None, *, passing: bool = False
-    ) -> Message:
+    ) -> DemoMessage:
         """Add the asset manager's message and expected answers to the block; return the message."""
         message = self._investor_message(figures)
-        self._say(message, Expected(message.client, message.reference, 1, (), final, found or {}, passing))
+        self._add(
+            message, ExpectedAnswers(message.client, message.reference, 1, (), final, found or {}, passing)
+        )
         self._block.figures.append(figures)
         return message
 
-    def _say(self, message: Message, expected: Expected) -> None:
+    def _add(self, message: DemoMessage, expected: ExpectedAnswers) -> None:
         self._block.sendings.append(message.sending())
         if message.is_answered:
             self._block.expected.append(expected)
 
-    def _refused(self, message: Message, names: tuple[str, ...], *, mended: bool) -> None:
+    def _refused(self, message: DemoMessage, names: tuple[str, ...], *, mended: bool) -> None:
         """Expect a rejection of `message` with `names`; if `mended`, both sides then send equal figures."""
         if not mended:
-            self._block.expected.append(Expected(message.client, message.reference, 0, (names,)))
+            self._block.expected.append(ExpectedAnswers(message.client, message.reference, 0, (names,)))
             return
         self._broker(self._figures, "matched")
         self._investor(self._figures, "matched")
         self._expect_refusal(message, *names)
 
-    def _expect_again(self, message: Message) -> None:
+    def _expect_again(self, message: DemoMessage) -> None:
         """Expect one more answer to `message`, which is resent."""
         for at, expected in enumerate(self._block.expected):
             if (expected.client, expected.reference) == (message.client, message.reference):
                 self._block.expected[at] = replace(expected, again=expected.again + 1)
 
-    def _expect_refusal(self, message: Message, *names: str) -> None:
+    def _expect_refusal(self, message: DemoMessage, *names: str) -> None:
         """Expect one more rejection of `message`."""
         for at, expected in enumerate(self._block.expected):
             if (expected.client, expected.reference) == (message.client, message.reference):
@@ -255,13 +263,13 @@ class Teller:
         """Compare the two sides' figures, as far as both formats carry them."""
         fund_gross = self._way is not BrokerReporting.REPORT and self._manager is not MANAGER_C
         block_gross = self._manager is not MANAGER_A
-        return differences(self._figures, theirs, block_gross=block_gross, fund_gross=fund_gross)
+        return compare_figures(self._figures, theirs, block_gross=block_gross, fund_gross=fund_gross)
 
-    def _broker_messages(self, figures: DemoFigures) -> list[Message]:
-        return native_messages.brokers(self._way, self._reference("B"), self._manager, figures)
+    def _broker_messages(self, figures: DemoFigures) -> list[DemoMessage]:
+        return native_messages.build_broker_messages(self._way, self._reference("B"), self._manager, figures)
 
-    def _investor_message(self, figures: DemoFigures) -> Message:
-        return native_messages.investors(self._reference("I"), self._manager, figures)
+    def _investor_message(self, figures: DemoFigures) -> DemoMessage:
+        return native_messages.build_investor_message(self._reference("I"), self._manager, figures)
 
     def _reference(self, kind: str) -> str:
         """A reference of this block: "B" the broker's, "I" the investor's, "N" the order's number."""

@@ -9,11 +9,11 @@ from rich.markup import escape
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
 from rich.table import Table
 
-from node.people.sign_ins import SIGN_IN_PATH, SignIns
+from node.people.sessions import SIGN_IN_PATH, PageSessions
 from node.trials.demo.market import BROKER, MANAGER_A
-from node.trials.demo.providers import Provider
+from node.trials.demo.providers import DemoProvider
 from node.trials.demo.report import DemoReport
-from node.trials.demo.stage import Demo
+from node.trials.demo.runner import Demo
 
 LOOK_SECONDS = 0.2
 REFUSALS_SHOWN_MAX = 6  # of one client
@@ -23,7 +23,7 @@ EXAMPLE_CHARACTERS_MAX = 500
 
 
 @asynccontextmanager
-async def watched(demo: Demo, console: Console) -> AsyncIterator[None]:
+async def show_progress(demo: Demo, console: Console) -> AsyncIterator[None]:
     """Show the demo's progress bar within the context."""
     columns = (
         TextColumn("{task.description}"),
@@ -60,7 +60,7 @@ _TOLD = {
 }
 
 
-def show(report: DemoReport, console: Console) -> None:
+def print_summary(report: DemoReport, console: Console) -> None:
     """Print a short summary of the demo's report."""
     console.print(
         f"{report.blocks:,} trades, with {report.messages_sent:,} messages and files"
@@ -85,13 +85,13 @@ def show(report: DemoReport, console: Console) -> None:
     _conclude(report, console)
 
 
-def show_pages(providers: Sequence[Provider], console: Console) -> None:
+def print_sign_in_links(providers: Sequence[DemoProvider], console: Console) -> None:
     """Print one-time sign-in links to the web page for the broker and an asset manager."""
     console.print("\nSee the same day as the firms do. Each address signs you in once:")
     for provider in providers:
-        sign_ins = SignIns(provider.data)
+        sign_ins = PageSessions(provider.data)
         for name, firm in provider.staff.items():
-            if firm in (BROKER, MANAGER_A) and (secret := sign_ins.address_for(name)):
+            if firm in (BROKER, MANAGER_A) and (secret := sign_ins.create_link(name)):
                 address = f"http://127.0.0.1:{provider.page_port}{SIGN_IN_PATH}/{secret}"
                 console.print(f"  {escape(firm.name)}\n  {address}", soft_wrap=True)
     folder = providers[0].folder.parent
@@ -99,7 +99,7 @@ def show_pages(providers: Sequence[Provider], console: Console) -> None:
     console.print("Ctrl-C ends the demo.")
 
 
-def show_details(report: DemoReport, console: Console) -> None:
+def print_details(report: DemoReport, console: Console) -> None:
     """Print the demo's full report as tables."""
     for table in (_stories(report), _fields(report), _refusals(report), _clients(report), _heads(report)):
         console.print(table)

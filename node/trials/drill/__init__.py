@@ -12,26 +12,26 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from node.trials.demo import end_on_signals, quiet_logs
+from node.trials.demo import cancel_on_signals, quiet_logs
 from node.trials.demo.errors import DemoError
-from node.trials.drill.behind import behind
-from node.trials.drill.bits import flipped_bit
-from node.trials.drill.clock import clock
-from node.trials.drill.contracts import contracts
-from node.trials.drill.custodians import custodians
-from node.trials.drill.full import full_disk
-from node.trials.drill.kills import kills
-from node.trials.drill.malice import malice
-from node.trials.drill.pauses import pauses
-from node.trials.drill.recoveries import recoveries
-from node.trials.drill.report import Account, Asked, DrillReport, ImpossibleError, Promise
-from node.trials.drill.secret import secret
-from node.trials.drill.stores import damaged_store, lost_directory
-from node.trials.drill.two_providers import two_providers
-from node.trials.drill.upgrade import upgrade
-from node.trials.drill.waits import waits
+from node.trials.drill.bit_flip import run_bit_flip_drill
+from node.trials.drill.catch_up import run_catch_up_drill
+from node.trials.drill.clock import run_clock_drill
+from node.trials.drill.contracts import run_contracts_drill
+from node.trials.drill.custodians import run_custodians_drill
+from node.trials.drill.disk_space import run_full_disk_drill
+from node.trials.drill.kills import run_kills_drill
+from node.trials.drill.malice import run_malice_drill
+from node.trials.drill.pauses import run_pauses_drill
+from node.trials.drill.recoveries import run_recoveries_drill
+from node.trials.drill.report import DrillCheck, DrillLog, DrillParameters, DrillReport, DrillUnsupportedError
+from node.trials.drill.secret import run_secrecy_drill
+from node.trials.drill.stores import run_damaged_store_drill, run_lost_directory_drill
+from node.trials.drill.two_providers import run_failover_drill
+from node.trials.drill.upgrade import run_upgrade_drill
+from node.trials.drill.waits import run_waits_drill
 
-__all__ = ["DRILLS", "DemoError", "Drill", "DrillOptions", "DrillReport", "Promise", "run_drill"]
+__all__ = ["DRILLS", "DemoError", "Drill", "DrillCheck", "DrillOptions", "DrillReport", "run_drill"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +41,7 @@ class Drill:
     counts: the unit of `count`; empty if the drill ignores it.
     """
 
-    play: Callable[[Asked, Account], Awaitable[None]]
+    play: Callable[[DrillParameters, DrillLog], Awaitable[None]]
     brings: str
     seconds: float = 0
     count: int = 0
@@ -50,91 +50,91 @@ class Drill:
 
 DRILLS: Final[dict[str, Drill]] = {
     "kills": Drill(
-        kills,
+        run_kills_drill,
         "kill -9 of one, two or all servers and daemons, again and again under load",
         seconds=60,
         count=25,
         counts="kills",
     ),
     "custodians": Drill(
-        custodians,
+        run_custodians_drill,
         "the same while trades are agreed, changed and cancelled: what custodians are told",
         seconds=10,
         count=10,
         counts="kills",
     ),
     "two-providers": Drill(
-        two_providers,
+        run_failover_drill,
         "a broker's provider is killed; it goes on through its second one; the first returns",
         seconds=12,
     ),
     "pauses": Drill(
-        pauses,
+        run_pauses_drill,
         "SIGSTOP of the server that leads the ledger, then of a daemon, under load",
         seconds=30,
     ),
     "malice": Drill(
-        malice,
+        run_malice_drill,
         "a member publishes what it must not, and is removed by the others",
         seconds=6,
     ),
     "contracts": Drill(
-        contracts,
+        run_contracts_drill,
         "one node's contract computes another result than the other side's",
         seconds=4,
     ),
     "upgrade": Drill(
-        upgrade,
+        run_upgrade_drill,
         "the members activate another contract under load; one node has it only later",
         seconds=18,
     ),
     "waits": Drill(
-        waits,
+        run_waits_drill,
         "the other side's node is away, and a result waits as long as the rules say",
         seconds=3,
     ),
     "secret": Drill(
-        secret,
+        run_secrecy_drill,
         "one provider serves neither side: none of the trade's data may appear in its files",
         seconds=3,
     ),
     "bit": Drill(
-        flipped_bit,
+        run_bit_flip_drill,
         "one bit flips in a member's copy of the stream while its server is stopped",
         seconds=10,
     ),
     "store": Drill(
-        damaged_store,
+        run_damaged_store_drill,
         "the end of a node's store is cut off; later one bit of it is flipped",
         seconds=6,
         count=2**20,
         counts="bytes",
     ),
     "lost": Drill(
-        lost_directory,
+        run_lost_directory_drill,
         "a node's data directory is lost; its keys are kept",
         seconds=6,
     ),
     "recoveries": Drill(
-        recoveries,
+        run_recoveries_drill,
         "one trouble after the other, each mended by the manual, while clients of every kind trade",
         seconds=300,
         count=1_000,
         counts="rounds",
     ),
     "full": Drill(
-        full_disk,
+        run_full_disk_drill,
         "the disk of one node is low, then full, and has room again",
         seconds=5,
     ),
     "behind": Drill(
-        behind,
+        run_catch_up_drill,
         "a node is away while the ledger grows, and catches up",
         count=100_000,
         counts="entries",
     ),
     "clock": Drill(
-        clock,
+        run_clock_drill,
         "the clock of one node's daemon is an hour ahead, then an hour behind",
         seconds=10,
     ),
@@ -175,8 +175,8 @@ def run_drill(options: DrillOptions) -> DrillReport:
 
 
 def _run(options: DrillOptions, folder: Path) -> DrillReport:
-    drill, account = DRILLS[options.name], Account(options.watcher)
-    asked = Asked(
+    drill, account = DRILLS[options.name], DrillLog(options.watcher)
+    asked = DrillParameters(
         folder=folder,
         seed=options.seed,
         seconds=drill.seconds if options.seconds is None else options.seconds,
@@ -188,16 +188,16 @@ def _run(options: DrillOptions, folder: Path) -> DrillReport:
     with quiet_logs():
         try:
             asyncio.run(_play(drill, asked, account))
-        except ImpossibleError as error:
+        except DrillUnsupportedError as error:
             skipped = str(error)
         except (DemoError, ExceptionGroup) as error:
-            account.must("the drill comes to its end", _reasons(error))
+            account.check("the drill comes to its end", _reasons(error))
         except asyncio.CancelledError:
             raise DemoError("ended by a signal; nothing of it runs any more") from None
     return DrillReport(
         drill=options.name,
         seed=options.seed,
-        held=account.held,
+        held=account.all_held,
         skipped=skipped,
         events=tuple(account.events),
         promises=tuple(account.promises),
@@ -216,6 +216,6 @@ def _reasons(error: Exception) -> list[str]:
     return list(dict.fromkeys(reason for one in expected.exceptions for reason in _reasons(one)))
 
 
-async def _play(drill: Drill, asked: Asked, account: Account) -> None:
-    end_on_signals()
+async def _play(drill: Drill, asked: DrillParameters, account: DrillLog) -> None:
+    cancel_on_signals()
     await drill.play(asked, account)

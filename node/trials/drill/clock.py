@@ -6,12 +6,12 @@ import time
 from pathlib import Path
 from typing import Final
 
-from node.inspection.heartbeat import read_pulse
-from node.trials.demo.preparing import prepare
-from node.trials.demo.programme import programme
-from node.trials.demo.providers import Provider, ProviderProcess
-from node.trials.drill.report import Account, Asked, ImpossibleError
-from node.trials.drill.stage import Stage
+from node.inspection.heartbeat import read_heartbeat
+from node.trials.demo.provider_setup import prepare_providers
+from node.trials.demo.providers import DemoProvider, ProviderProcess
+from node.trials.demo.scenario_builder import build_scenario
+from node.trials.drill.network import DrillNetwork
+from node.trials.drill.report import DrillLog, DrillParameters, DrillUnsupportedError
 
 BLOCKS: Final = 40
 SP: Final = "sp2"  # its one client exchanges files: FIX engines end a session whose clock is two minutes off
@@ -20,40 +20,42 @@ TOLERANCE_SECONDS: Final = 60
 LIBRARY: Final = "libfaketimeMT.so.1"
 
 
-async def clock(asked: Asked, account: Account) -> None:
+async def run_clock_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Trade with one daemon's clock an hour ahead for the first half, and an hour behind for the rest."""
     library = _library()
 
-    def prepared(folder: Path) -> tuple[Provider, ...]:
-        providers = prepare(folder)
+    def prepared(folder: Path) -> tuple[DemoProvider, ...]:
+        providers = prepare_providers(folder)
         _set(next(provider for provider in providers if provider.sp == SP), library, HOUR_SECONDS)
         return providers
 
-    async with Stage(asked, account, programme(BLOCKS, asked.seed), prepared) as stage:
+    async with DrillNetwork(asked, account, build_scenario(BLOCKS, asked.seed), prepared) as stage:
         provider = stage.providers[SP]
         await _is_off(stage, provider, HOUR_SECONDS)
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_over(asked.seconds), name="load")
-            await stage.until(0.5)
+            await stage.wait_for_progress(0.5)
             await stage.kill(SP, ProviderProcess.DAEMON)
             _set(provider, library, -HOUR_SECONDS)
             await provider.start()
             await _is_off(stage, provider, -HOUR_SECONDS)
-        await stage.settle()
-        account.tell(f"at rest: {stage.heads()}")
-        await stage.hold()
-        stage.hold_quiet()
+        await stage.wait_until_idle()
+        account.tell(f"at rest: {stage.format_heads()}")
+        await stage.check_invariants()
+        stage.check_no_alarms()
 
 
 def _library() -> Path:
-    """Find libfaketime, which shifts a process's clock. Raises ImpossibleError."""
+    """Find libfaketime, which shifts a process's clock. Raises DrillUnsupportedError."""
     places = sorted(Path("/usr/lib").glob(f"**/faketime/{LIBRARY}")) if sys.platform == "linux" else []
     if not places:
-        raise ImpossibleError(f"{LIBRARY} is not there: install faketime (Debian, Ubuntu) to play this drill")
+        raise DrillUnsupportedError(
+            f"{LIBRARY} is not there: install faketime (Debian, Ubuntu) to play this drill"
+        )
     return places[0]
 
 
-def _set(provider: Provider, library: Path, seconds: int) -> None:
+def _set(provider: DemoProvider, library: Path, seconds: int) -> None:
     """Shift the daemon's wall clock. Its monotonic clock is left alone, as on a real machine."""
     provider.environment = {
         "LD_PRELOAD": str(library),
@@ -62,12 +64,12 @@ def _set(provider: Provider, library: Path, seconds: int) -> None:
     }
 
 
-async def _is_off(stage: Stage, provider: Provider, seconds: int) -> None:
+async def _is_off(stage: DrillNetwork, provider: DemoProvider, seconds: int) -> None:
     """Wait until the daemon's heartbeat shows the shifted clock."""
 
     def is_off() -> bool:
-        pulse = read_pulse(provider.data)
+        pulse = read_heartbeat(provider.data)
         return pulse is not None and abs(pulse.written - time.time() - seconds) < TOLERANCE_SECONDS
 
-    await stage.until_true(is_off, f"the clock of {SP} is {seconds} seconds off")
+    await stage.wait_for(is_off, f"the clock of {SP} is {seconds} seconds off")
     stage.account.tell(f"the daemon of {SP} runs with a clock that is {seconds:+d} seconds off")

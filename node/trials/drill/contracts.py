@@ -10,13 +10,13 @@ from typing import Final
 
 import canonical
 from node.trials.demo.market import BROKER, MANAGER_A, MANAGERS
-from node.trials.demo.preparing import prepare
-from node.trials.demo.providers import Provider
-from node.trials.demo.scenario import Block, Scenario
-from node.trials.drill.holding import alarms, archive_deviations, counted_deviations, rows
-from node.trials.drill.report import Account, Asked
-from node.trials.drill.stage import Stage
-from node.trials.drill.trades import matched, mismatched, trades
+from node.trials.demo.provider_setup import prepare_providers
+from node.trials.demo.providers import DemoProvider
+from node.trials.demo.scenario import Scenario, ScenarioBlock
+from node.trials.drill.invariants import check_archives, check_once_in_order, query_store, read_alarms
+from node.trials.drill.network import DrillNetwork
+from node.trials.drill.report import DrillLog, DrillParameters
+from node.trials.drill.trades import plan_matches, plan_mismatch, script_trades
 
 ALTERED: Final = "sp3"
 SIDES: Final = ("sp1", "sp3")
@@ -35,37 +35,37 @@ CONTRACTS[NEWEST] = _lenient
 """Code that the altered node runs under the real contract's name; it ignores differences in commission."""
 
 
-async def contracts(asked: Asked, account: Account) -> None:
+async def run_contracts_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Trade with one node's contract altered; check that differing results are disputed, not delivered."""
     scenario = _scenario(asked.seed)
 
-    def prepared(folder: Path) -> tuple[Provider, ...]:
-        providers = prepare(folder)
+    def prepared(folder: Path) -> tuple[DemoProvider, ...]:
+        providers = prepare_providers(folder)
         other = next(provider for provider in providers if provider.sp == ALTERED)
-        other.environment = altered(folder / "altered", ALTERATION)
+        other.environment = patch_canonical(folder / "altered", ALTERATION)
         return providers
 
-    async with Stage(asked, account, scenario, prepared) as stage:
+    async with DrillNetwork(asked, account, scenario, prepared) as stage:
         account.tell(f"the contract of {ALTERED} overlooks differences in commission")
         await stage.play_over(asked.seconds)
-        await stage.settle()
-        await stage.attested(*SIDES)
-        account.tell(f"at rest: {stage.heads()}")
+        await stage.wait_until_idle()
+        await stage.wait_for_attestations(*SIDES)
+        account.tell(f"at rest: {stage.format_heads()}")
         providers = tuple(stage.providers.values())
-        account.must(
+        account.check(
             "what both sides' nodes came to alike is told; of what differs, nobody is told any result",
             stage.answer_deviations(),
         )
         due = sum(_is_judged_otherwise(block) for block in scenario.blocks)
-        account.must(
+        account.check(
             "both sides' nodes hold what differs as disputed, with an alarm", _undisputed(stage, due)
         )
-        account.must("nothing of what is disputed waits to be delivered", _released(stage))
-        account.must("all archives are the same nevertheless", archive_deviations(providers))
-        account.must("no message counts twice", counted_deviations(providers))
+        account.check("nothing of what is disputed waits to be delivered", _released(stage))
+        account.check("all archives are the same nevertheless", check_archives(providers))
+        account.check("no message counts twice", check_once_in_order(providers))
 
 
-def altered(folder: Path, alteration: str) -> dict[str, str]:
+def patch_canonical(folder: Path, alteration: str) -> dict[str, str]:
     """Copy and patch the `canonical` package; return the variables that make one daemon use the copy.
 
     alteration: Python source appended to the registry of contracts.
@@ -80,42 +80,42 @@ def altered(folder: Path, alteration: str) -> dict[str, str]:
 
 def _scenario(seed: int) -> Scenario:
     """Trades that match, and of each asset manager some whose commission differs."""
-    told = [one for manager in MANAGERS for one in matched(manager, 3)]
-    told += [mismatched(manager, "commission") for manager in MANAGERS for _ in range(2)]
+    told = [one for manager in MANAGERS for one in plan_matches(manager, 3)]
+    told += [plan_mismatch(manager, "commission") for manager in MANAGERS for _ in range(2)]
     Random(seed).shuffle(told)  # noqa: S311 - for play, and the same each time
-    blocks = trades(told, seed).blocks
+    blocks = script_trades(told, seed).blocks
     return Scenario(tuple(_untold(block) if _is_judged_otherwise(block) else block for block in blocks))
 
 
-def _is_judged_otherwise(block: Block) -> bool:
+def _is_judged_otherwise(block: ScenarioBlock) -> bool:
     return block.story == "mismatched" and block.client != MANAGER_A.client
 
 
-def _untold(block: Block) -> Block:
+def _untold(block: ScenarioBlock) -> ScenarioBlock:
     """Return the block with only receipts expected, and no result."""
     expected = [replace(one, final="", differences={}) for one in block.expected]
     return replace(block, expected=expected)
 
 
-def _disputed(provider: Provider) -> list[int]:
+def _disputed(provider: DemoProvider) -> list[int]:
     query = "SELECT position FROM decided WHERE finality = 'disputed' ORDER BY position"
-    return [row[0] for row in rows(provider, query)]
+    return [row[0] for row in query_store(provider, query)]
 
 
-def _undisputed(stage: Stage, due: int) -> Iterator[str]:
+def _undisputed(stage: DrillNetwork, due: int) -> Iterator[str]:
     found = {sp: _disputed(stage.providers[sp]) for sp in SIDES}
     if len({tuple(positions) for positions in found.values()}) != 1 or len(found[BROKER.sp]) != due:
         yield f"{due} trades differ, disputed are {found}"
     for sp, positions in found.items():
-        raised = alarms(stage.providers[sp])
+        raised = read_alarms(stage.providers[sp])
         for position in positions:
             if f"disputed/{position}" not in raised:
                 yield f"{sp} has raised no alarm about position {position}"
 
 
-def _released(stage: Stage) -> Iterator[str]:
+def _released(stage: DrillNetwork) -> Iterator[str]:
     for provider in stage.providers.values():
-        for (name,) in rows(
+        for (name,) in query_store(
             provider,
             "SELECT delivery.id FROM delivery JOIN outcome ON outcome.id = delivery.outcome"
             " JOIN decided USING (position) WHERE outcome.kind = 'result' AND finality = 'disputed'",

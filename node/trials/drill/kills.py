@@ -7,10 +7,10 @@ from typing import Final
 
 from node.daemon.workers import READS_BESIDE
 from node.trials.demo.clients import DemoFixClient
-from node.trials.demo.programme import programme
 from node.trials.demo.providers import ProviderProcess
-from node.trials.drill.report import Account, Asked
-from node.trials.drill.stage import Stage
+from node.trials.demo.scenario_builder import build_scenario
+from node.trials.drill.network import DrillNetwork
+from node.trials.drill.report import DrillLog, DrillParameters
 
 BLOCKS_PER_SECOND: Final = 3
 RUSH: Final = 24  # blocks at once: match workers are used only under bursts
@@ -32,50 +32,50 @@ KINDS: Final = (
 )
 """The sequence of kills: how many providers are hit, and which of their processes."""
 JUDGE, READER = ProviderProcess.JUDGE, ProviderProcess.READER
-KINDS_BESIDE: Final = ((1, (JUDGE,)), (3, (JUDGE, READER)), (2, (JUDGE,)), (1, (READER,)))
+WORKER_KINDS: Final = ((1, (JUDGE,)), (3, (JUDGE, READER)), (2, (JUDGE,)), (1, (READER,)))
 """Kills of worker processes, which alternate with `KINDS` if nodes run several processes."""
 
 
-async def kills(asked: Asked, account: Account) -> None:
+async def run_kills_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Kill processes `asked.count` times within `asked.seconds` of trading; check the invariants."""
-    scenario = programme(round(BLOCKS_PER_SECOND * asked.seconds), asked.seed)
-    async with Stage(asked, account, scenario) as stage:
+    scenario = build_scenario(round(BLOCKS_PER_SECOND * asked.seconds), asked.seed)
+    async with DrillNetwork(asked, account, scenario) as stage:
         engines = _firms_engines(stage)
         async with asyncio.TaskGroup() as group:
             at_once = RUSH if asked.processes > 1 else 1
             group.create_task(stage.play_over(asked.seconds, at_once=at_once), name="load")
             await _kill_again_and_again(stage, asked)
         account.tell(f"{stage.sent} messages and files are sent; waiting for the rest of the answers")
-        await stage.settle()
-        account.tell(f"at rest: {stage.heads()}")
-        await stage.hold()
-        stage.hold_quiet()
+        await stage.wait_until_idle()
+        account.tell(f"at rest: {stage.format_heads()}")
+        await stage.check_invariants()
+        stage.check_no_alarms()
         restarted = [firm for firm, pid in _firms_engines(stage).items() if pid != engines[firm]]
-        account.must("the firms' own FIX engines notice no more than a lost connection", restarted)
-        account.must("`yakujo audit` finds nothing at any node", [one async for one in stage.audited()])
+        account.check("the firms' own FIX engines notice no more than a lost connection", restarted)
+        account.check("`yakujo audit` finds nothing at any node", [one async for one in stage.audit_nodes()])
 
 
-def _firms_engines(stage: Stage) -> dict[str, int | None]:
+def _firms_engines(stage: DrillNetwork) -> dict[str, int | None]:
     """The process of each firm's own FIX engine."""
     return {name: firm.engine_pid for name, firm in stage.clients.items() if isinstance(firm, DemoFixClient)}
 
 
-async def _kill_again_and_again(stage: Stage, asked: Asked) -> None:
+async def _kill_again_and_again(stage: DrillNetwork, asked: DrillParameters) -> None:
     random = Random(asked.seed)  # noqa: S311 - chooses what is killed, the same each time
     loop = asyncio.get_running_loop()
     began = loop.time()
     for number in range(asked.count):
         await asyncio.sleep(began + (number + random.random()) * asked.seconds / asked.count - loop.time())
-        await kill_some(stage, number, asked.count, random)
+        await kill_and_restart(stage, number, asked.count, random)
 
 
-async def kill_some(stage: Stage, number: int, count: int, random: Random) -> None:
+async def kill_and_restart(stage: DrillNetwork, number: int, count: int, random: Random) -> None:
     """Perform kill `number` (from 0) of the `count` planned, and restart any killed daemon."""
     many, parts = _kind(number, stage.processes)
     sps = random.sample(["sp1", "sp3"] if parts == (ProviderProcess.FIX,) else sorted(stage.providers), many)
     if parts[0] in (JUDGE, READER):  # a daemon that was killed a moment ago has none yet
         for sp in sps:
-            await stage.until_true(partial(stage.providers[sp].has, parts[0]), f"{sp} has a {parts[0]}")
+            await stage.wait_for(partial(stage.providers[sp].has_process, parts[0]), f"{sp} has a {parts[0]}")
     stage.account.tell(f"kill -9, {number + 1} of {count}: {' and '.join(parts)} of {', '.join(sps)}")
     for sp in sps:
         await stage.kill(sp, *parts)
@@ -88,6 +88,6 @@ def _kind(number: int, processes: int) -> tuple[int, tuple[ProviderProcess, ...]
     if processes == 1:
         return KINDS[number % len(KINDS)]
     turn, is_beside = divmod(number, 2)
-    beside = [kind for kind in KINDS_BESIDE if READER not in kind[1] or processes > READS_BESIDE]
+    beside = [kind for kind in WORKER_KINDS if READER not in kind[1] or processes > READS_BESIDE]
     kinds = beside if is_beside else KINDS
     return kinds[turn % len(kinds)]

@@ -11,22 +11,22 @@ from typing import Final
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from node.governance.act_submission import submit_act
-from node.inspection.status import status_of
-from node.inspection.view import reading
+from node.inspection.status import read_node_status
+from node.inspection.store_reader import open_reader
 from node.keys.files import load_keys
 from node.ledger.block import BLOCK_VERSION, Block, BlockFault, sign_block
 from node.ledger.entry import RetireEntry, encode_entry
 from node.network.act import RemoveMember
-from node.network.loading import load_network
+from node.network.loader import load_network
 from node.setup.node_folder import NETWORK_FILE, NODE_FILE
 from node.setup.settings import load_settings
 from node.trials.demo.market import MANAGER_A
-from node.trials.demo.programme import programme
-from node.trials.demo.scenario import Block as Trades
-from node.trials.drill.engine import engine_of, published
-from node.trials.drill.holding import alarms, faults, newest_number, rows
-from node.trials.drill.report import Account, Asked
-from node.trials.drill.stage import Stage
+from node.trials.demo.scenario import ScenarioBlock
+from node.trials.demo.scenario_builder import build_scenario
+from node.trials.drill.invariants import last_block_number, query_store, read_alarms, read_block_faults
+from node.trials.drill.nats_access import connect_to_server, publish_raw
+from node.trials.drill.network import DrillNetwork
+from node.trials.drill.report import DrillLog, DrillParameters
 
 BLOCKS: Final = 40
 MEMBER: Final = "sp3"
@@ -39,25 +39,25 @@ HARMLESS: Final = {"repeated", "out of order", BlockFault.MALFORMED}  # no membe
 
 
 @dataclass(frozen=True, slots=True)
-class Published:
+class MaliciousBlock:
     """Bytes that the malicious member put on the ledger. fault: why nodes must treat them as invalid."""
 
     sequence: int
     raw: bytes
     fault: str
 
-    def is_told_by(self, alarm: str) -> bool:
+    def matches_alarm(self, alarm: str) -> bool:
         """Return whether the alarm with this key concerns this block."""
         named = "two blocks/" if self.fault == CONFLICTING else f"block/{self.sequence}"
         return alarm.startswith(named)
 
 
-async def malice(asked: Asked, account: Account) -> None:
+async def run_malice_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Trade for `asked.seconds` while a member publishes invalid blocks and is removed."""
-    scenario = programme(BLOCKS, asked.seed)
+    scenario = build_scenario(BLOCKS, asked.seed)
     late = [block for block in scenario.blocks if block.client == MANAGER_A.client][-3:]
     early = [block for block in scenario.blocks if block not in late]
-    async with Stage(asked, account, scenario) as stage:
+    async with DrillNetwork(asked, account, scenario) as stage:
         member = _Malicious(stage)
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_over(asked.seconds, early), name="load")
@@ -68,10 +68,12 @@ async def malice(asked: Asked, account: Account) -> None:
         await member.publish("a block of a member that was removed", member.block(), BlockFault.MEMBER)
         await stage.play_over(0, late)
         await _answered(stage)
-        account.tell(f"at rest: {stage.heads()}")
-        await stage.hold({one.sequence: one.fault for one in member.done} | _of_the_removed(stage))
-        account.must("every node keeps the evidence", _lost_evidence(stage, member.done))
-        account.must(
+        account.tell(f"at rest: {stage.format_heads()}")
+        await stage.check_invariants(
+            {one.sequence: one.fault for one in member.done} | _of_the_removed(stage)
+        )
+        account.check("every node keeps the evidence", _lost_evidence(stage, member.done))
+        account.check(
             "every node has raised an alarm, and `yakujo status` tells it", _silent(stage, member.done)
         )
 
@@ -79,16 +81,19 @@ async def malice(asked: Asked, account: Account) -> None:
 class _Malicious:
     """The malicious member's operator, who holds its keys. done: the blocks published so far."""
 
-    def __init__(self, stage: Stage) -> None:
+    def __init__(self, stage: DrillNetwork) -> None:
         self._stage = stage
         self._provider = stage.providers[MEMBER]
         self._key: Ed25519PrivateKey = load_keys(self._provider.folder / "keys", None).signing
         self._network = load_network(self._provider.folder / NETWORK_FILE).id
-        self.done: list[Published] = []
+        self.done: list[MaliciousBlock] = []
 
     async def publish_all(self) -> None:
         """Publish one invalid block of each kind."""
-        newest, another = newest_number(self._provider, MEMBER), hashlib.sha256(b"another network").digest()
+        newest, another = (
+            last_block_number(self._provider, MEMBER),
+            hashlib.sha256(b"another network").digest(),
+        )
         theirs = self._archived(VICTIM)
         altered = theirs[:-1] + bytes([theirs[-1] ^ 1])
         for text, raw, fault in (
@@ -104,10 +109,10 @@ class _Malicious:
 
     async def publish(self, text: str, raw: bytes, fault: str) -> None:
         """Put bytes on the ledger, past the member's own daemon."""
-        async with engine_of(self._provider) as client:
-            sequence = await published(client, MEMBER, raw)
+        async with connect_to_server(self._provider) as client:
+            sequence = await publish_raw(client, MEMBER, raw)
         self._stage.account.tell(f"{MEMBER} publishes {text}, at sequence {sequence}")
-        self.done.append(Published(sequence, raw, fault))
+        self.done.append(MaliciousBlock(sequence, raw, fault))
 
     def block(self, *, sp: str = MEMBER, seq: int | None = None, network: bytes | None = None) -> bytes:
         """Build a block signed with the member's own key, whichever provider it claims to be from."""
@@ -116,7 +121,7 @@ class _Malicious:
             version=BLOCK_VERSION,
             network=network or self._network,
             sp=sp,
-            seq=seq or newest_number(self._provider, sp) + 1,
+            seq=seq or last_block_number(self._provider, sp) + 1,
             time=time.time_ns() // 1000,
             entries=(entry,),
         )
@@ -124,29 +129,29 @@ class _Malicious:
 
     def _archived(self, sp: str) -> bytes:
         query = "SELECT block FROM archive WHERE sp = ? AND fault IS NULL ORDER BY sequence LIMIT 1"
-        [(raw,)] = rows(self._provider, query, sp)
+        [(raw,)] = query_store(self._provider, query, sp)
         return bytes(raw)
 
 
-async def _answered(stage: Stage, but: Sequence[Trades] = ()) -> None:
+async def _answered(stage: DrillNetwork, but: Sequence[ScenarioBlock] = ()) -> None:
     """Wait until all expected answers have arrived, except those of the blocks in `but`."""
     later = len({(e.client, e.reference) for block in but for e in block.expected})
 
     def is_answered() -> bool:
-        stage.listen()
-        return stage.verdict.outstanding() <= later
+        stage.collect_answers()
+        return stage.verdict.count_outstanding() <= later
 
-    await stage.until_true(is_answered, "all messages are answered")
+    await stage.wait_for(is_answered, "all messages are answered")
     await stage.level()
 
 
-def _of_the_removed(stage: Stage) -> dict[int, str]:
+def _of_the_removed(stage: DrillNetwork) -> dict[int, str]:
     """Return the blocks of the removed member, which no longer count, by sequence."""
-    found = faults(stage.providers[VICTIM])
+    found = read_block_faults(stage.providers[VICTIM])
     return {sequence: fault for sequence, fault in found.items() if fault == BlockFault.MEMBER}
 
 
-async def _remove(stage: Stage) -> None:
+async def _remove(stage: DrillNetwork) -> None:
     """Have the other members vote the malicious one out."""
     for sp in VOTERS:
         settings = load_settings(stage.providers[sp].folder / NODE_FILE)
@@ -155,28 +160,28 @@ async def _remove(stage: Stage) -> None:
     await stage.level()
 
 
-def _lost_evidence(stage: Stage, done: list[Published]) -> Iterator[str]:
+def _lost_evidence(stage: DrillNetwork, done: list[MaliciousBlock]) -> Iterator[str]:
     """Report published blocks that a node has not archived unchanged."""
     for provider in stage.providers.values():
         for one in done:
-            found = rows(provider, "SELECT block FROM archive WHERE sequence = ?", one.sequence)
+            found = query_store(provider, "SELECT block FROM archive WHERE sequence = ?", one.sequence)
             if [bytes(row[0]) for row in found] != [one.raw]:
                 yield f"{provider.sp} has not kept what was published at sequence {one.sequence}"
 
 
-def _silent(stage: Stage, done: list[Published]) -> Iterator[str]:
+def _silent(stage: DrillNetwork, done: list[MaliciousBlock]) -> Iterator[str]:
     """Report alarms that are missing, not shown to the operator, or unfounded."""
     removed = {f"block/{sequence}" for sequence in _of_the_removed(stage)}
     for provider in stage.providers.values():
-        raised = alarms(provider)
+        raised = read_alarms(provider)
         explained = removed | ({OWN_REMOVAL} if provider.sp == MEMBER else set())
-        with reading(load_settings(provider.folder / NODE_FILE)) as view:
-            told = set(status_of(view).findings)
+        with open_reader(load_settings(provider.folder / NODE_FILE)) as view:
+            told = set(read_node_status(view).findings)
         for key in raised:
-            if not any(one.is_told_by(key) for one in done) and key not in explained:
+            if not any(one.matches_alarm(key) for one in done) and key not in explained:
                 yield f"{provider.sp} has an alarm about {key}, where nothing was wrong"
         for one in done:
-            about = [text for key, text in raised.items() if one.is_told_by(key)]
+            about = [text for key, text in raised.items() if one.matches_alarm(key)]
             if one.fault in HARMLESS:
                 continue
             if not about:

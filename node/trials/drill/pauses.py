@@ -7,20 +7,20 @@ from contextlib import asynccontextmanager
 from typing import Final
 
 from node.trials.demo.errors import DemoError
-from node.trials.demo.programme import programme
 from node.trials.demo.providers import ProviderProcess
-from node.trials.drill.engine import engine_of, leader
-from node.trials.drill.report import Account, Asked
-from node.trials.drill.stage import Stage
+from node.trials.demo.scenario_builder import build_scenario
+from node.trials.drill.nats_access import connect_to_server, find_leader
+from node.trials.drill.network import DrillNetwork
+from node.trials.drill.report import DrillLog, DrillParameters
 
 BLOCKS: Final = 60
 DAEMON: Final = "sp3"
 BREATH_SECONDS: Final = 2.0
 
 
-async def pauses(asked: Asked, account: Account) -> None:
+async def run_pauses_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Pause the leading nats-server, then a daemon, for `asked.seconds` each; check the invariants."""
-    async with Stage(asked, account, programme(BLOCKS, asked.seed)) as stage:
+    async with DrillNetwork(asked, account, build_scenario(BLOCKS, asked.seed)) as stage:
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_over(2 * asked.seconds + 2 * BREATH_SECONDS), name="load")
             await asyncio.sleep(BREATH_SECONDS)
@@ -30,31 +30,33 @@ async def pauses(asked: Asked, account: Account) -> None:
             await asyncio.sleep(BREATH_SECONDS)
             async with _stopped(stage, DAEMON, ProviderProcess.DAEMON, asked.seconds):
                 pass
-        await stage.settle()
-        account.tell(f"at rest: {stage.heads()}")
-        await stage.hold()
-        stage.hold_quiet()
+        await stage.wait_until_idle()
+        account.tell(f"at rest: {stage.format_heads()}")
+        await stage.check_invariants()
+        stage.check_no_alarms()
 
 
-async def _leader(stage: Stage, *, but: str = "") -> str:
+async def _leader(stage: DrillNetwork, *, but: str = "") -> str:
     """Return the provider whose server leads the ledger, asking a running server."""
     asks = next(provider for sp, provider in stage.providers.items() if sp != but)
-    async with engine_of(asks) as client:
+    async with connect_to_server(asks) as client:
         for _ in range(30):
-            found = await leader(client)
+            found = await find_leader(client)
             if found is not None and found != but:
                 return found
             await asyncio.sleep(1)
     raise DemoError("no server leads the ledger")
 
 
-async def _another_leads(stage: Stage, leads: str) -> None:
+async def _another_leads(stage: DrillNetwork, leads: str) -> None:
     found = await _leader(stage, but=leads)
     stage.account.tell(f"the server of {found} leads now")
 
 
 @asynccontextmanager
-async def _stopped(stage: Stage, sp: str, part: ProviderProcess, seconds: float) -> AsyncIterator[None]:
+async def _stopped(
+    stage: DrillNetwork, sp: str, part: ProviderProcess, seconds: float
+) -> AsyncIterator[None]:
     """Pause a process for `seconds`, or until the context ends if that is later."""
     provider = stage.providers[sp]
     stage.account.tell(f"SIGSTOP: the {part} of {sp}")

@@ -1,8 +1,8 @@
 """Client latencies by phase of a drill, read from the nodes' stores afterwards.
 
-phases = Phases(account)
+phases = DrillPhases(account)
 phases.begin("before the vote") ... phases.begin("afterwards")
-told_by_phase(phases, "first answers at sp1", first_answers(provider))
+log_waits_by_phase(phases, "first answers at sp1", first_answer_waits(provider))
 """
 
 import time
@@ -10,18 +10,18 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from node.trials.demo.providers import Provider
-from node.trials.drill.holding import rows
-from node.trials.drill.report import Account
+from node.trials.demo.providers import DemoProvider
+from node.trials.drill.invariants import query_store
+from node.trials.drill.report import DrillLog
 
 MICROSECONDS = 1_000_000
 
 
 @dataclass(slots=True)
-class Phases:
+class DrillPhases:
     """The named phases of a drill, each with its start in Unix time."""
 
-    account: Account
+    account: DrillLog
     began: list[tuple[str, float]] = field(default_factory=list)
 
     def begin(self, name: str) -> None:
@@ -34,24 +34,24 @@ class Phases:
         return next((name for name, since in reversed(self.began) if since <= moment), self.began[0][0])
 
 
-class Wait(NamedTuple):
+class ClientWait(NamedTuple):
     """A client's wait for an answer, in seconds. began: when its node got the message, in Unix time."""
 
     began: float
     seconds: float
 
 
-def first_answers(provider: Provider) -> list[Wait]:
+def first_answer_waits(provider: DemoProvider) -> list[ClientWait]:
     """Return, for each message that a node received, the wait until its first answer was delivered."""
     query = (
         "SELECT raw.received, MIN(delivery.delivered) - raw.received FROM raw"
         " JOIN submission ON submission.raw = raw.id JOIN delivery USING (source, client)"
         " WHERE delivery.kind <> 'copy' AND delivery.delivered IS NOT NULL GROUP BY raw.id"
     )
-    return [_wait(*row) for row in rows(provider, query)]
+    return [_wait(*row) for row in query_store(provider, query)]
 
 
-def waiting_longer_than(seconds: float, provider: Provider) -> bool:
+def has_overdue_answer(seconds: float, provider: DemoProvider) -> bool:
     """Return whether a client has been waiting over `seconds` for a first answer or any delivery."""
     query = (
         "SELECT EXISTS (SELECT 1 FROM delivery WHERE delivered IS NULL AND queued < ?1)"
@@ -59,11 +59,11 @@ def waiting_longer_than(seconds: float, provider: Provider) -> bool:
         " AND NOT EXISTS (SELECT 1 FROM delivery WHERE delivery.source = submission.source"
         " AND delivery.client = submission.client AND delivered IS NOT NULL))"
     )
-    [(waits,)] = rows(provider, query, round((time.time() - seconds) * MICROSECONDS))
+    [(waits,)] = query_store(provider, query, round((time.time() - seconds) * MICROSECONDS))
     return bool(waits)
 
 
-def results_between(one: Provider, other: Provider) -> list[Wait]:
+def result_waits(one: DemoProvider, other: DemoProvider) -> list[ClientWait]:
     """Return, for each message with a result at both nodes, the wait until both had delivered it."""
     found = []
     for provider in (one, other):
@@ -71,34 +71,34 @@ def results_between(one: Provider, other: Provider) -> list[Wait]:
             "SELECT said.position, raw.received FROM raw JOIN submission ON submission.raw = raw.id"
             " JOIN said ON said.source = submission.source AND said.sp = ?"
         )
-        caused = dict(rows(provider, query, provider.sp))
-        told = [_told(each) for each in (one, other)]
+        caused = dict(query_store(provider, query, provider.sp))
+        told = [_delivery_times(each) for each in (one, other)]
         for position in sorted(caused.keys() & told[0].keys() & told[1].keys()):
             last = max(each[position] for each in told)
             found.append(_wait(caused[position], last - caused[position]))
     return found
 
 
-def _told(provider: Provider) -> dict[int, int]:
+def _delivery_times(provider: DemoProvider) -> dict[int, int]:
     """Return when a node had delivered all results of each position, in Unix microseconds."""
     query = (
         "SELECT outcome.position, MAX(delivery.delivered) FROM outcome JOIN delivery"
         " ON delivery.outcome = outcome.id WHERE outcome.kind = 'result' GROUP BY outcome.position"
         " HAVING COUNT(*) = COUNT(delivery.delivered)"
     )
-    return dict(rows(provider, query))
+    return dict(query_store(provider, query))
 
 
-def told_by_phase(phases: Phases, whose: str, waits: Iterable[Wait]) -> None:
+def log_waits_by_phase(phases: DrillPhases, whose: str, waits: Iterable[ClientWait]) -> None:
     """Log the count, median and maximum of the waits in each phase."""
     found: dict[str, list[float]] = {name: [] for name, _ in phases.began}
     for wait in waits:
         found[phases.of(wait.began)].append(wait.seconds)
     for name, seconds in found.items():
-        phases.account.tell(f"{whose}, {name}: {summary(seconds)}")
+        phases.account.tell(f"{whose}, {name}: {summarize_waits(seconds)}")
 
 
-def summary(seconds: Iterable[float]) -> str:
+def summarize_waits(seconds: Iterable[float]) -> str:
     """Format the count, median and maximum of waits in seconds."""
     ordered = sorted(seconds)
     if not ordered:
@@ -106,12 +106,14 @@ def summary(seconds: Iterable[float]) -> str:
     return f"{len(ordered)}, median {ordered[len(ordered) // 2]:.2f} s, longest {ordered[-1]:.2f} s"
 
 
-def longer_than(seconds_max: float, whose: str, waits: Iterable[Wait], phases: Phases) -> Iterator[str]:
+def check_wait_limit(
+    seconds_max: float, whose: str, waits: Iterable[ClientWait], phases: DrillPhases
+) -> Iterator[str]:
     """Describe each wait longer than `seconds_max`, with its phase."""
     for wait in waits:
         if wait.seconds > seconds_max:
             yield f"{whose}: {wait.seconds:.2f} s, {phases.of(wait.began)}"
 
 
-def _wait(received: int, waited: int) -> Wait:
-    return Wait(received / MICROSECONDS, waited / MICROSECONDS)
+def _wait(received: int, waited: int) -> ClientWait:
+    return ClientWait(received / MICROSECONDS, waited / MICROSECONDS)

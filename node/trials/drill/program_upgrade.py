@@ -14,16 +14,16 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
-from node.trials.demo.custodians import instruction_files, write_book_beside, write_custodian
+from node.trials.demo.custodians import list_instruction_files, submit_ssis, write_custodian
 from node.trials.demo.market import BROKER, MANAGER_G, PROVIDERS
-from node.trials.demo.program import Program, program_in, this_program
-from node.trials.demo.providers import Provider
-from node.trials.drill.founded import TRADING, founded
-from node.trials.drill.holding import rows
-from node.trials.drill.phases import Phases, first_answers, results_between, summary
-from node.trials.drill.report import Account, Asked
-from node.trials.drill.stage import Stage
-from node.trials.drill.trades import matched, mixed, trades
+from node.trials.demo.program import YakujoProgram, current_program, find_program
+from node.trials.demo.providers import DemoProvider
+from node.trials.drill.invariants import query_store
+from node.trials.drill.network import DrillNetwork
+from node.trials.drill.phases import DrillPhases, first_answer_waits, result_waits, summarize_waits
+from node.trials.drill.release_setup import TRADING, found_providers
+from node.trials.drill.report import DrillLog, DrillParameters
+from node.trials.drill.trades import plan_matches, plan_mixed_trades, script_trades
 
 ROUNDS: Final = 30
 BLOCKS_PER_SECOND: Final = 1
@@ -35,17 +35,17 @@ _AGREED: Final = """
 STORE_FILES: Final = "yakujo.db*"
 
 
-async def program_upgrade(asked: Asked, account: Account) -> None:
+async def run_release_upgrade_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Upgrade each node from `asked.program` and roll one back, trading `asked.seconds` between steps."""
     assert asked.program is not None
-    old, new = program_in(asked.program), this_program()
-    told = mixed(ROUNDS) + matched(MANAGER_G, 3 * ROUNDS)
+    old, new = find_program(asked.program), current_program()
+    told = plan_mixed_trades(ROUNDS) + plan_matches(MANAGER_G, 3 * ROUNDS)
     Random(asked.seed).shuffle(told)  # noqa: S311 - for play, and the same each time
     account.tell(f"{old.command[0]} makes three providers")
     away = {f"{BACK} goes back": BACK}
-    scenario, pause = trades(told, asked.seed), asked.seconds / (len(PROVIDERS) + 2)
-    async with Stage(asked, account, scenario, partial(founded, old), (MANAGER_G,)) as stage:
-        phases, enough = Phases(account), asyncio.Event()
+    scenario, pause = script_trades(told, asked.seed), asked.seconds / (len(PROVIDERS) + 2)
+    async with DrillNetwork(asked, account, scenario, partial(found_providers, old), (MANAGER_G,)) as stage:
+        phases, enough = DrillPhases(account), asyncio.Event()
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_until(enough, BLOCKS_PER_SECOND), name="load")
             phases.begin("all run the old release")
@@ -58,7 +58,7 @@ async def program_upgrade(asked: Asked, account: Account) -> None:
                 await asyncio.sleep(pause)
             phases.begin("the broker gets a custodian")
             for provider in stage.providers.values():
-                await asyncio.to_thread(write_book_beside, provider, TRADING)
+                await asyncio.to_thread(submit_ssis, provider, TRADING)
             write_custodian(stage.providers[BROKER.sp], BROKER)
             await stage.command("reload", BROKER.sp)
             await asyncio.sleep(pause)
@@ -68,31 +68,31 @@ async def program_upgrade(asked: Asked, account: Account) -> None:
             await asyncio.sleep(pause)
             enough.set()
         phases.begin("afterwards")
-        await stage.settle()
-        await stage.attested(*PROVIDERS)
-        account.tell(f"at rest: {stage.heads()}")
-        _tell_waits(stage, phases, away)
-        await stage.hold()
-        account.must("both releases have come to the same", _disputed(stage))
-        stage.hold_quiet()
+        await stage.wait_until_idle()
+        await stage.wait_for_attestations(*PROVIDERS)
+        account.tell(f"at rest: {stage.format_heads()}")
+        _log_waits(stage, phases, away)
+        await stage.check_invariants()
+        account.check("both releases have come to the same", _disputed(stage))
+        stage.check_no_alarms()
         text = "the custodian is instructed of all that is agreed since it is there, and of nothing before"
-        account.must(text, _instructed_otherwise(stage.providers[BROKER.sp]))
+        account.check(text, _instructed_otherwise(stage.providers[BROKER.sp]))
 
 
-def _instructed_otherwise(provider: Provider) -> Iterator[str]:
-    [(since,)] = rows(provider, "SELECT since FROM instructing")
-    agreed = dict(rows(provider, _AGREED))
-    instructed = {trade for (trade,) in rows(provider, "SELECT trade FROM instruction")}
+def _instructed_otherwise(provider: DemoProvider) -> Iterator[str]:
+    [(since,)] = query_store(provider, "SELECT since FROM instructing")
+    agreed = dict(query_store(provider, _AGREED))
+    instructed = {trade for (trade,) in query_store(provider, "SELECT trade FROM instruction")}
     for trade in sorted(agreed.keys() | instructed):
         if (agreed.get(trade, -1) >= since) != (trade in instructed):
             yield f"{trade} is agreed at {agreed.get(trade)}, the custodian is there since {since}"
-    [(count,)] = rows(provider, "SELECT COUNT(*) FROM instruction WHERE standing <> 'incomplete'")
-    files = instruction_files(BROKER, provider)
+    [(count,)] = query_store(provider, "SELECT COUNT(*) FROM instruction WHERE standing <> 'incomplete'")
+    files = list_instruction_files(BROKER, provider)
     if not count or len(files) != count:
         yield f"there are {count} instructions, and the custodian has {len(files)} files"
 
 
-async def _upgrade(stage: Stage, sp: str, program: Program) -> None:
+async def _upgrade(stage: DrillNetwork, sp: str, program: YakujoProgram) -> None:
     """Stop a node, copy its store, and start it with another release."""
     provider = stage.providers[sp]
     await asyncio.to_thread(program.run, "check", str(provider.folder))
@@ -114,7 +114,7 @@ async def _upgrade(stage: Stage, sp: str, program: Program) -> None:
     )
 
 
-async def _go_back(stage: Stage, sp: str, program: Program) -> None:
+async def _go_back(stage: DrillNetwork, sp: str, program: YakujoProgram) -> None:
     """Stop a node, and have the old release take its store over."""
     provider, began = stage.providers[sp], time.monotonic()
     folder = str(provider.folder)
@@ -132,11 +132,11 @@ async def _go_back(stage: Stage, sp: str, program: Program) -> None:
     )
 
 
-def _copy(stage: Stage, provider: Provider) -> Path:
+def _copy(stage: DrillNetwork, provider: DemoProvider) -> Path:
     return stage.folder / "copies" / provider.sp
 
 
-def _changing(provider: Provider) -> float:
+def _changing(provider: DemoProvider) -> float:
     """Return the seconds that the last store migration took, according to the node's log."""
     seconds = 0.0
     for line in provider.log.read_text(encoding="utf-8", errors="replace").splitlines():
@@ -145,11 +145,11 @@ def _changing(provider: Provider) -> float:
     return seconds
 
 
-def _tell_waits(stage: Stage, phases: Phases, away: Mapping[str, str]) -> None:
+def _log_waits(stage: DrillNetwork, phases: DrillPhases, away: Mapping[str, str]) -> None:
     """Log how long the other nodes' clients waited while one was down. away: that node, by phase."""
-    first = {provider.sp: first_answers(provider) for provider in stage.providers.values()}
+    first = {provider.sp: first_answer_waits(provider) for provider in stage.providers.values()}
     results = {
-        (one.sp, other.sp): results_between(one, other)
+        (one.sp, other.sp): result_waits(one, other)
         for one, other in combinations(stage.providers.values(), 2)
     }
     for phase, _ in phases.began[:-1]:
@@ -162,11 +162,11 @@ def _tell_waits(stage: Stage, phases: Phases, away: Mapping[str, str]) -> None:
             for wait in waits
             if phases.of(wait.began) == phase
         ]
-        stage.account.tell(f"{phase}; clients of {', '.join(up)}: first answers: {summary(answers)}")
-        stage.account.tell(f"    results of trades between them: {summary(between)}")
+        stage.account.tell(f"{phase}; clients of {', '.join(up)}: first answers: {summarize_waits(answers)}")
+        stage.account.tell(f"    results of trades between them: {summarize_waits(between)}")
 
 
-def _disputed(stage: Stage) -> Iterator[str]:
+def _disputed(stage: DrillNetwork) -> Iterator[str]:
     for provider in stage.providers.values():
-        for (position,) in rows(provider, "SELECT position FROM decided WHERE finality = 'disputed'"):
+        for (position,) in query_store(provider, "SELECT position FROM decided WHERE finality = 'disputed'"):
             yield f"{provider.sp}: entry {position} is disputed"

@@ -9,11 +9,11 @@ import time
 from random import Random
 from typing import Final
 
-from node.trials.bench.soak import Trading
+from node.trials.bench.soak import SteadyLoad
 from node.trials.bench.soak_report import SoakOptions
-from node.trials.drill.market import DrillMarket
-from node.trials.drill.report import Account, Asked
-from node.trials.drill.troubles import TROUBLES, TroubledMarket
+from node.trials.drill.incidents import INCIDENTS, IncidentContext
+from node.trials.drill.recovery_network import RecoveryNetwork
+from node.trials.drill.report import DrillLog, DrillParameters
 
 BEFORE_SECONDS: Final = (2.0, 6.0)  # of trading, before the trouble
 AFTER_SECONDS: Final = 3.0
@@ -21,31 +21,33 @@ QUIET_SECONDS: Final = 15.0
 """The idle time after which a firm resends its unanswered messages."""
 
 
-async def recoveries(asked: Asked, account: Account) -> None:
+async def run_recoveries_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Run up to `asked.count` recoveries within `asked.seconds`, each kind once before any repeats."""
     random = Random(asked.seed)  # noqa: S311 - for play, and the same each time
     known: set[str] = set()
     clean, rounds = 0, 0
-    async with DrillMarket(asked, account) as market:
-        trading = Trading(market, SoakOptions(trades_per_second=1, seed=asked.seed))
+    async with RecoveryNetwork(asked, account) as market:
+        trading = SteadyLoad(market, SoakOptions(trades_per_second=1, seed=asked.seed))
         since, troubles = time.monotonic(), list[str]()
         while rounds < asked.count and time.monotonic() - since < asked.seconds:
-            troubles = troubles or random.sample(sorted(TROUBLES), len(TROUBLES))
+            troubles = troubles or random.sample(sorted(INCIDENTS), len(INCIDENTS))
             name, rounds = troubles.pop(), rounds + 1
             account.tell(f"round {rounds}: {name}")
             trading.is_over = False
             async with asyncio.TaskGroup() as group:
                 group.create_task(trading.run(0), name="trading")
                 await asyncio.sleep(random.uniform(*BEFORE_SECONDS))
-                await TROUBLES[name](TroubledMarket(market, random))
+                await INCIDENTS[name](IncidentContext(market, random))
                 await asyncio.sleep(AFTER_SECONDS)
                 trading.is_over = True
-            await market.settle(QUIET_SECONDS)
-            await market.send_again()
-            await market.settle()
-            found = [one async for one in market.deviations_now() if one not in known]
+            await market.wait_until_idle(QUIET_SECONDS)
+            await market.resend_unanswered()
+            await market.wait_until_idle()
+            found = [one async for one in market.check_all() if one not in known]
             known.update(found)
             clean += not found
-            account.must(f"after round {rounds}, {name}, all is as if nothing had happened", found)
-        account.must("`yakujo audit` finds nothing at any node", [one async for one in market.audited()])
-        account.tell(f"{clean} of {rounds} rounds were clean; {market.trades} trades; {market.heads()}")
+            account.check(f"after round {rounds}, {name}, all is as if nothing had happened", found)
+        account.check("`yakujo audit` finds nothing at any node", [one async for one in market.audit_nodes()])
+        account.tell(
+            f"{clean} of {rounds} rounds were clean; {market.trades} trades; {market.format_heads()}"
+        )

@@ -24,7 +24,7 @@ class DrillEvent(DrillReportPart):
     text: str
 
 
-class Promise(DrillReportPart):
+class DrillCheck(DrillReportPart):
     """An invariant that a drill checked. deviations: its violations. is_timed: it is a time limit."""
 
     text: str
@@ -41,17 +41,17 @@ class DrillReport(DrillReportPart):
     held: bool
     skipped: str | None
     events: tuple[DrillEvent, ...]
-    promises: tuple[Promise, ...]
+    promises: tuple[DrillCheck, ...]
     seconds: float
     folder: str | None
 
 
-class ImpossibleError(Exception):
+class DrillUnsupportedError(Exception):
     """This machine cannot run the drill; the message says what is missing."""
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class DrillParameters:
     """The parameters of a drill run, with the drill's defaults filled in.
 
     folder: for all files. seconds: how long the fault lasts. count: its repetitions or size, in the drill's
@@ -67,12 +67,12 @@ class Asked:
 
 
 @dataclass(slots=True)
-class Account:
+class DrillLog:
     """The events and checked invariants of a running drill. watcher: called with each new line."""
 
     watcher: Callable[[str], None] = lambda _: None
     events: list[DrillEvent] = field(default_factory=list)
-    promises: list[Promise] = field(default_factory=list)
+    promises: list[DrillCheck] = field(default_factory=list)
     began: float = field(default_factory=time.monotonic)
 
     @property
@@ -85,15 +85,15 @@ class Account:
         self.events.append(DrillEvent(seconds=self.seconds, text=text))
         self.watcher(f"{self.seconds:6.1f} s  {text}")
 
-    def must(self, text: str, deviations: Iterable[str], *, is_timed: bool = False) -> None:
+    def check(self, text: str, deviations: Iterable[str], *, is_timed: bool = False) -> None:
         """Record the check of an invariant, which holds if there are no deviations."""
         found = tuple(islice(deviations, DEVIATIONS_MAX))
-        self.promises.append(Promise(text=text, held=not found, deviations=found, is_timed=is_timed))
+        self.promises.append(DrillCheck(text=text, held=not found, deviations=found, is_timed=is_timed))
         self.watcher(f"{self.seconds:6.1f} s  {'holds' if not found else 'DOES NOT HOLD'}: {text}")
         for deviation in found:
             self.watcher(f"            {deviation}")
 
     @property
-    def held(self) -> bool:
+    def all_held(self) -> bool:
         """Whether every checked invariant held; False if the drill checked none."""
         return bool(self.promises) and all(promise.held for promise in self.promises)

@@ -5,53 +5,55 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from node.inspection.status import status_of
+from node.inspection.status import read_node_status
+from node.inspection.store_reader import open_reader
 from node.inspection.trades import list_trades
-from node.inspection.view import reading
 from node.setup.node_folder import NODE_FILE
 from node.setup.settings import load_settings
 from node.trials.demo.market import BROKER, MANAGER_A, SECURITIES
-from node.trials.demo.providers import Provider
-from node.trials.demo.secrecy import found_in, words_of
-from node.trials.demo.stories import Teller
-from node.trials.drill.report import Account, Asked
-from node.trials.drill.stage import Stage
-from node.trials.drill.trades import Told, matched, mismatched, trades
+from node.trials.demo.providers import DemoProvider
+from node.trials.demo.secrecy import collect_words, search_files
+from node.trials.demo.stories import StoryBuilder
+from node.trials.drill.network import DrillNetwork
+from node.trials.drill.report import DrillLog, DrillParameters
+from node.trials.drill.trades import TradeScript, plan_matches, plan_mismatch, script_trades
 
 OUTSIDER: Final = "sp3"
 SHOWN_FILE: Final = "shown.json"
 
 
-async def secret(asked: Asked, account: Account) -> None:
+async def run_secrecy_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Trade between two providers, and search the third one's files and output for the trades' data."""
-    told: list[Told] = [
-        *matched(MANAGER_A, 8),
-        *(mismatched(MANAGER_A, what) for what in ("price", "commission")),
+    told: list[TradeScript] = [
+        *plan_matches(MANAGER_A, 8),
+        *(plan_mismatch(MANAGER_A, what) for what in ("price", "commission")),
     ]
-    told += [(MANAGER_A, "cancelled", partial(Teller.cancelled, by_broker=way)) for way in (True, False)]
-    scenario = trades(told, asked.seed)
-    async with Stage(asked, account, scenario) as stage:
+    told += [
+        (MANAGER_A, "cancelled", partial(StoryBuilder.cancelled, by_broker=way)) for way in (True, False)
+    ]
+    scenario = script_trades(told, asked.seed)
+    async with DrillNetwork(asked, account, scenario) as stage:
         await stage.play_over(asked.seconds)
-        await stage.settle()
-        account.tell(f"at rest: {stage.heads()}")
-        words = words_of(scenario, [MANAGER_A.client]) | set(_names())
+        await stage.wait_until_idle()
+        account.tell(f"at rest: {stage.format_heads()}")
+        words = collect_words(scenario, [MANAGER_A.client]) | set(_names())
         outsider, party = stage.providers[OUTSIDER], stage.providers[BROKER.sp]
         await asyncio.to_thread(_save_what_is_shown, outsider)
-        leaked = await asyncio.to_thread(found_in, outsider.folder, words)
-        known = await asyncio.to_thread(found_in, party.data, words)
+        leaked = await asyncio.to_thread(search_files, outsider.folder, words)
+        known = await asyncio.to_thread(search_files, party.data, words)
         account.tell(
             f"searched all files of {OUTSIDER} for {len(words)} words; {BROKER.sp} has {len(known)} of them"
         )
-        account.must(
+        account.check(
             f"no name, code, account or amount stands in any file, log or display of {OUTSIDER}",
             (f"{word} stands at {OUTSIDER}" for word in sorted(leaked)),
         )
-        account.must(
+        account.check(
             f"the same search does find them at {BROKER.sp}, which is party to it",
             [] if len(known) > len(words) // 2 else ["it does not: the search is blind"],
         )
-        await stage.hold()
-        stage.hold_quiet()
+        await stage.check_invariants()
+        stage.check_no_alarms()
 
 
 def _names() -> Iterator[str]:
@@ -65,9 +67,9 @@ def _names() -> Iterator[str]:
         yield from (security.isin, security.name)
 
 
-def _save_what_is_shown(provider: Provider) -> None:
+def _save_what_is_shown(provider: DemoProvider) -> None:
     """Save the output of `yakujo status` and `yakujo trades` in the provider's folder, to be searched."""
-    with reading(load_settings(provider.folder / NODE_FILE)) as view:
-        shown = [status_of(view), *list_trades(view)]
+    with open_reader(load_settings(provider.folder / NODE_FILE)) as view:
+        shown = [read_node_status(view), *list_trades(view)]
     text = "\n".join(one.model_dump_json() for one in shown)
     (provider.folder / SHOWN_FILE).write_text(text, encoding="utf-8")

@@ -10,20 +10,20 @@ from typing import Final
 from node.store.connections import connect
 from node.store.sqlite_pages import PAGE_BYTES
 from node.trials.demo.providers import ProviderProcess
-from node.trials.drill.bits import flip
-from node.trials.drill.report import Account, Asked
-from node.trials.drill.stage import Stage
-from node.trials.drill.trades import mixed, trades
+from node.trials.drill.bit_flip import flip_bit
+from node.trials.drill.network import DrillNetwork
+from node.trials.drill.report import DrillLog, DrillParameters
+from node.trials.drill.trades import plan_mixed_trades, script_trades
 
 SP: Final = "sp2"
-MEND: Final = "yakujo restore"
+RESTORE_COMMAND: Final = "yakujo restore"
 
 
-async def damaged_store(asked: Asked, account: Account) -> None:
+async def run_damaged_store_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Cut `asked.count` bytes off a node's store, later flip one bit, and check each restore."""
-    scenario = trades(mixed(2), asked.seed)
+    scenario = script_trades(plan_mixed_trades(2), asked.seed)
     half = len(scenario.blocks) // 2
-    async with Stage(asked, account, scenario) as stage:
+    async with DrillNetwork(asked, account, scenario) as stage:
         store = stage.providers[SP].store
         await stage.play_over(asked.seconds / 2, scenario.blocks[:half])
         await stage.answered(scenario.blocks[:half])
@@ -31,48 +31,48 @@ async def damaged_store(asked: Asked, account: Account) -> None:
         await stage.kill(SP, ProviderProcess.DAEMON, ProviderProcess.LEDGER)
         account.tell(f"kill -9: daemon and nats-server of {SP}")
         account.tell(f"the last {_cut(store, asked.count)} bytes of the store of {SP} are cut")
-        await _restored(stage, "cut")
+        await _check_restore(stage, "cut")
         await stage.play_over(asked.seconds / 2, scenario.blocks[half:])
         await stage.level()
         await stage.end(SP)
-        account.tell(f"bit {flip(store, Random(asked.seed))} of the store of {SP} is flipped")  # noqa: S311 - chooses one
-        await _restored(stage, "flipped bit")
-        await stage.settle()
-        account.tell(f"at rest: {stage.heads()}")
-        await stage.hold()
-        stage.hold_quiet()
+        account.tell(f"bit {flip_bit(store, Random(asked.seed))} of the store of {SP} is flipped")  # noqa: S311 - chooses one
+        await _check_restore(stage, "flipped bit")
+        await stage.wait_until_idle()
+        account.tell(f"at rest: {stage.format_heads()}")
+        await stage.check_invariants()
+        stage.check_no_alarms()
 
 
-async def lost_directory(asked: Asked, account: Account) -> None:
+async def run_lost_directory_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Delete a node's data directory, its ledger copy included, and check that it can be restored."""
-    scenario = trades(mixed(1), asked.seed)
+    scenario = script_trades(plan_mixed_trades(1), asked.seed)
     half = len(scenario.blocks) // 2
-    async with Stage(asked, account, scenario) as stage:
+    async with DrillNetwork(asked, account, scenario) as stage:
         await stage.play_over(asked.seconds / 2, scenario.blocks[:half])
         await stage.answered(scenario.blocks[:half])
         await stage.level()
         await stage.kill(SP, ProviderProcess.DAEMON, ProviderProcess.LEDGER)
         await asyncio.to_thread(shutil.rmtree, stage.providers[SP].data)
         account.tell(f"kill -9: daemon and nats-server of {SP}; its data directory is lost")
-        await _restored(stage, "lost directory")
+        await _check_restore(stage, "lost directory")
         await stage.play_over(asked.seconds / 2, scenario.blocks[half:])
-        await stage.settle()
-        account.tell(f"at rest: {stage.heads()}")
-        await stage.hold()
-        stage.hold_quiet()
+        await stage.wait_until_idle()
+        account.tell(f"at rest: {stage.format_heads()}")
+        await stage.check_invariants()
+        stage.check_no_alarms()
 
 
-async def _restored(stage: Stage, damage: str) -> None:
+async def _check_restore(stage: DrillNetwork, damage: str) -> None:
     """Check that the node refuses to start and names the remedy; then restore and start it."""
     reason = await stage.refused(SP)
-    said = [] if MEND in reason else [f"it says: {reason}"]
-    stage.account.must(f"a node does not start with this ({damage}), and its log says what to do", said)
+    said = [] if RESTORE_COMMAND in reason else [f"it says: {reason}"]
+    stage.account.check(f"a node does not start with this ({damage}), and its log says what to do", said)
     began = stage.account.seconds
     await stage.command("restore", SP)
     await stage.start(SP)
     await stage.level()
     stage.account.tell(
-        f"{SP} is back and equal, {stage.account.seconds - began:.1f} s after `{MEND}` was typed"
+        f"{SP} is back and equal, {stage.account.seconds - began:.1f} s after `{RESTORE_COMMAND}` was typed"
     )
 
 

@@ -7,18 +7,18 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from node.trials.demo.answers import RECEIVED, HeardAnswer, heard_in
+from node.trials.demo.answers import RECEIVED, ParsedAnswer, parse_answer
 from node.trials.demo.clients import DemoFixClient
-from node.trials.demo.ledger_view import delivery_deviations
+from node.trials.demo.ledger_view import check_deliveries
 from node.trials.demo.market import BROKER
 from node.trials.demo.native_messages import BrokerReporting
-from node.trials.demo.preparing import prepare
-from node.trials.demo.providers import Provider, ProviderProcess
-from node.trials.demo.scenario import Expected, Sending
-from node.trials.drill.holding import apart_deviations
-from node.trials.drill.report import Account, Asked
-from node.trials.drill.stage import Stage
-from node.trials.drill.trades import mixed, trades
+from node.trials.demo.provider_setup import prepare_providers
+from node.trials.demo.providers import DemoProvider, ProviderProcess
+from node.trials.demo.scenario import DemoPayload, ExpectedAnswers
+from node.trials.drill.invariants import compare_stores
+from node.trials.drill.network import DrillNetwork
+from node.trials.drill.report import DrillLog, DrillParameters
+from node.trials.drill.trades import plan_mixed_trades, script_trades
 
 ROUNDS: Final = 2
 UNHEARD_MIN: Final = 8  # messages that the first provider has not answered when it is killed
@@ -27,10 +27,11 @@ FIRST, SECOND = BROKER.sp, "sp2"
 BACKUP: Final = replace(BROKER, sp=SECOND)
 
 
-async def two_providers(asked: Asked, account: Account) -> None:
+async def run_failover_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Trade for `asked.seconds`, killing the broker's first provider midway; check the failover."""
-    told = sorted(mixed(ROUNDS), key=lambda trade: trade[1] != "mismatched")  # these have most to be told of
-    scenario = trades(
+    # these have most to be told of
+    told = sorted(plan_mixed_trades(ROUNDS), key=lambda trade: trade[1] != "mismatched")
+    scenario = script_trades(
         told, asked.seed, (BrokerReporting.RECAP, BrokerReporting.REPORT, BrokerReporting.RECAP)
     )
     third = len(scenario.blocks) // 3
@@ -40,47 +41,47 @@ async def two_providers(asked: Asked, account: Account) -> None:
         scenario.blocks[2 * third :],
     )
 
-    def prepared(folder: Path) -> tuple[Provider, ...]:
-        return prepare(folder, also=(BACKUP,))
+    def prepared(folder: Path) -> tuple[DemoProvider, ...]:
+        return prepare_providers(folder, also=(BACKUP,))
 
-    async with Stage(asked, account, scenario, prepared) as stage, _with_two_sessions(stage) as broker:
+    async with DrillNetwork(asked, account, scenario, prepared) as stage, _with_two_sessions(stage) as broker:
         await stage.play_over(asked.seconds / 2, morning)
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_over(0, rush), name="rush")
-            while broker.unheard() < UNHEARD_MIN:  # noqa: ASYNC110 - what has been heard is looked up, not told
+            while broker.count_unanswered() < UNHEARD_MIN:  # noqa: ASYNC110 - what has been heard is looked up, not told
                 await asyncio.sleep(RUSH_LOOK_SECONDS)
             await stage.kill(FIRST, ProviderProcess.DAEMON, ProviderProcess.LEDGER)
             account.tell(f"kill -9: daemon and nats-server of {FIRST}, in the midst of a rush")
             repeated = await broker.turn()
         account.tell(f"the broker repeats {repeated} messages, which nobody has answered, through {SECOND}")
         await stage.play_over(asked.seconds / 2, afternoon)
-        await _all_heard_at_the_second(stage, broker)
+        await _check_second_answers(stage, broker)
         await stage.start(FIRST)
-        await stage.settle()
-        await stage.attested(FIRST, SECOND)
-        await _all_told_by_the_first(stage, broker)
-        account.tell(f"at rest: {stage.heads()}")
+        await stage.wait_until_idle()
+        await stage.wait_for_attestations(FIRST, SECOND)
+        await _check_first_deliveries(stage, broker)
+        account.tell(f"at rest: {stage.format_heads()}")
         await _hold(stage, broker)
 
 
-class Broker(DemoFixClient):
+class FailoverBroker(DemoFixClient):
     """A simulated broker with FIX sessions at two providers, which sends through one at a time."""
 
-    def __init__(self, first: DemoFixClient, provider: Provider, folder: Path) -> None:
+    def __init__(self, first: DemoFixClient, provider: DemoProvider, folder: Path) -> None:
         super().__init__(BACKUP, provider, folder)
         self.first = first
         self.repeated: set[str] = set()
-        self._carried: list[Sending] = []
+        self._carried: list[DemoPayload] = []
         self._turned = asyncio.Event()
         self._has_repeated = asyncio.Event()
 
-    async def send(self, sending: Sending) -> None:
+    async def send(self, sending: DemoPayload) -> None:
         """Send through the first provider, or through the second after the failover."""
         if self._turned.is_set() or not await self._sent_through_first(sending):
             await self._has_repeated.wait()  # what came before goes first
             await super().send(sending)
 
-    async def _sent_through_first(self, sending: Sending) -> bool:
+    async def _sent_through_first(self, sending: DemoPayload) -> bool:
         sent = asyncio.create_task(self.first.send(sending))
         given_up = asyncio.create_task(self._turned.wait())
         _, left = await asyncio.wait({sent, given_up}, return_when=asyncio.FIRST_COMPLETED)
@@ -92,11 +93,11 @@ class Broker(DemoFixClient):
         self._carried.append(sending)
         return True
 
-    def unheard(self) -> int:
+    def count_unanswered(self) -> int:
         """Count the messages sent to the first provider that it has not answered."""
         return len(self._unheard())
 
-    def _unheard(self) -> list[Sending]:
+    def _unheard(self) -> list[DemoPayload]:
         told = {heard.reference for heard in _said(self.first)}
         return [sending for sending in self._carried if _reference(sending) not in told]
 
@@ -112,15 +113,15 @@ class Broker(DemoFixClient):
 
 
 @asynccontextmanager
-async def _with_two_sessions(stage: Stage) -> AsyncIterator[Broker]:
+async def _with_two_sessions(stage: DrillNetwork) -> AsyncIterator[FailoverBroker]:
     """Put the broker with two sessions in the place of the one with one."""
     first = stage.clients[BROKER.client]
     assert isinstance(first, DemoFixClient), "the demo's broker speaks FIX"
     folder = stage.folder / "clients" / f"{BROKER.client}-{SECOND}"
-    broker = stage.clients[BROKER.client] = Broker(first, stage.providers[SECOND], folder)
+    broker = stage.clients[BROKER.client] = FailoverBroker(first, stage.providers[SECOND], folder)
     running = asyncio.create_task(broker.run(), name="broker's second session")
     try:
-        await stage.until_true(broker.is_ready, f"the broker is logged on at {SECOND}")
+        await stage.wait_for(broker.is_ready, f"the broker is logged on at {SECOND}")
         yield broker
     finally:
         running.cancel()
@@ -128,54 +129,54 @@ async def _with_two_sessions(stage: Stage) -> AsyncIterator[Broker]:
             await running
 
 
-async def _all_heard_at_the_second(stage: Stage, broker: Broker) -> None:
+async def _check_second_answers(stage: DrillNetwork, broker: FailoverBroker) -> None:
     """Check that every result reaches the broker through its second provider while the first is down."""
 
     def is_told() -> bool:
-        stage.listen()
-        return stage.verdict.outstanding() == 0
+        stage.collect_answers()
+        return stage.verdict.count_outstanding() == 0
 
     text = (
         f"all results reach the broker at {SECOND} while {FIRST} is dead, also about what {FIRST} had carried"
     )
     try:
-        await stage.until_true(is_told, text)
+        await stage.wait_for(is_told, text)
     finally:
         _allow_repetitions(stage, broker)
-        stage.account.must(text, _lines(stage))
+        stage.account.check(text, _lines(stage))
 
 
-async def _all_told_by_the_first(stage: Stage, broker: Broker) -> None:
+async def _check_first_deliveries(stage: DrillNetwork, broker: FailoverBroker) -> None:
     """Check that each delivery of the first provider arrives once, waiting for the last ones."""
 
     def deviations() -> list[str]:
-        return list(delivery_deviations(stage.providers[FIRST], broker.first))
+        return list(check_deliveries(stage.providers[FIRST], broker.first))
 
     text = f"each delivery of {FIRST} came once"
     try:
-        await stage.until_true(lambda: not deviations(), text)
+        await stage.wait_for(lambda: not deviations(), text)
     finally:
-        stage.account.must(text, deviations())
+        stage.account.check(text, deviations())
 
 
-async def _hold(stage: Stage, broker: Broker) -> None:
+async def _hold(stage: DrillNetwork, broker: FailoverBroker) -> None:
     """Check the invariants once the first provider is back."""
     _allow_repetitions(stage, broker)
-    await stage.hold()
+    await stage.check_invariants()
     account, providers = stage.account, stage.providers
-    account.must(
+    account.check(
         f"{FIRST} tells the broker the same in the end", _other_words(broker, stage.verdict.expected)
     )
-    apart = apart_deviations(providers[FIRST], providers[SECOND])
-    account.must(f"{FIRST} and {SECOND} agree in all outcomes and states", apart)
-    stage.hold_quiet()
+    apart = compare_stores(providers[FIRST], providers[SECOND])
+    account.check(f"{FIRST} and {SECOND} agree in all outcomes and states", apart)
+    stage.check_no_alarms()
 
 
-def _allow_repetitions(stage: Stage, broker: Broker) -> None:
+def _allow_repetitions(stage: DrillNetwork, broker: FailoverBroker) -> None:
     stage.allow_repetitions((BROKER.client, reference) for reference in broker.repeated)
 
 
-def _other_words(broker: Broker, expected: dict[tuple[str, str], Expected]) -> Iterator[str]:
+def _other_words(broker: FailoverBroker, expected: dict[tuple[str, str], ExpectedAnswers]) -> Iterator[str]:
     """Report where the first provider's last status is not the final one, or a receipt came too often."""
     said: dict[str, list[str]] = {}
     for heard in _said(broker.first):
@@ -186,16 +187,16 @@ def _other_words(broker: Broker, expected: dict[tuple[str, str], Expected]) -> I
             yield f"{reference}: {due.final} is due, {FIRST} has told {', '.join(statuses)}"
 
 
-def _lines(stage: Stage) -> list[str]:
+def _lines(stage: DrillNetwork) -> list[str]:
     """Describe the deviations while answers are outstanding."""
-    found = stage.verdict.deviations() if stage.verdict.outstanding() else {}
+    found = stage.verdict.deviations() if stage.verdict.count_outstanding() else {}
     return [f"{' '.join(key)}: {text}" for key, texts in found.items() for text in texts]
 
 
-def _said(client: DemoFixClient) -> list[HeardAnswer]:
-    return [heard_in(BROKER.client, native) for native in client.heard()]
+def _said(client: DemoFixClient) -> list[ParsedAnswer]:
+    return [parse_answer(BROKER.client, native) for native in client.heard()]
 
 
-def _reference(sending: Sending) -> str:
+def _reference(sending: DemoPayload) -> str:
     """A FIX message's own reference, as the demo names what it sends: "AS-XB-B00001"."""
     return sending.name.partition("-")[2]

@@ -12,34 +12,34 @@ from typing import Final
 from node.base.exit_codes import LACKS_CONTRACT
 from node.contracts.deferral import MISSING
 from node.contracts.identity import contract_id
-from node.governance.act_submission import sentence, submit_act
+from node.governance.act_submission import describe_outcome, submit_act
 from node.network.act import ActivateContract
-from node.network.act_words import short_contract
+from node.network.act_descriptions import short_contract
 from node.setup.node_folder import NODE_FILE
 from node.setup.settings import load_settings
 from node.trials.demo.errors import DemoError
 from node.trials.demo.ledger_view import entries_applied
-from node.trials.demo.market import PROVIDERS, plan
-from node.trials.demo.preparing import prepare
-from node.trials.demo.providers import Provider
+from node.trials.demo.market import PROVIDERS, build_network_plan
+from node.trials.demo.provider_setup import prepare_providers
+from node.trials.demo.providers import DemoProvider
 from node.trials.demo.scenario import Scenario
-from node.trials.drill.contracts import altered
-from node.trials.drill.engine import engine_of, lead
-from node.trials.drill.holding import alarms, rows
+from node.trials.drill.contracts import patch_canonical
+from node.trials.drill.invariants import query_store, read_alarms
+from node.trials.drill.nats_access import connect_to_server, transfer_leadership
+from node.trials.drill.network import PATIENCE_SECONDS, DrillNetwork
 from node.trials.drill.phases import (
-    Phases,
-    Wait,
-    first_answers,
-    longer_than,
-    results_between,
-    summary,
-    told_by_phase,
-    waiting_longer_than,
+    ClientWait,
+    DrillPhases,
+    check_wait_limit,
+    first_answer_waits,
+    has_overdue_answer,
+    log_waits_by_phase,
+    result_waits,
+    summarize_waits,
 )
-from node.trials.drill.program_upgrade import program_upgrade
-from node.trials.drill.report import Account, Asked
-from node.trials.drill.stage import PATIENCE_SECONDS, Stage
-from node.trials.drill.trades import mixed, trades
+from node.trials.drill.program_upgrade import run_release_upgrade_drill
+from node.trials.drill.report import DrillLog, DrillParameters
+from node.trials.drill.trades import plan_mixed_trades, script_trades
 
 ROUNDS: Final = 36
 BLOCKS_PER_SECOND: Final = 5
@@ -64,36 +64,36 @@ for _register in (CONTRACTS, FORGET, HALVES_OF):
 """A patch that simulates a release without the next contract."""
 
 
-async def upgrade(asked: Asked, account: Account) -> None:
+async def run_upgrade_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Activate the next matching contract while trading, in three phases of `asked.seconds` in all.
 
     If `asked.program` names another release, upgrade the nodes from that release instead.
     """
     if asked.program is not None:
-        await program_upgrade(asked, account)
+        await run_release_upgrade_drill(asked, account)
         return
 
-    def prepared(folder: Path) -> tuple[Provider, ...]:
-        providers = prepare(folder, {**plan(), "contract": FROM})
+    def prepared(folder: Path) -> tuple[DemoProvider, ...]:
+        providers = prepare_providers(folder, {**build_network_plan(), "contract": FROM})
         behind = next(provider for provider in providers if provider.sp == BEHIND)
-        behind.environment = altered(folder / "altered", WITHOUT_THE_NEXT)
+        behind.environment = patch_canonical(folder / "altered", WITHOUT_THE_NEXT)
         return providers
 
-    async with Stage(asked, account, _scenario(asked.seed), prepared) as stage:
-        await stage.until_true(lambda: _have_said_what_they_have(stage), "all have said what they have")
+    async with DrillNetwork(asked, account, _scenario(asked.seed), prepared) as stage:
+        await stage.wait_for(lambda: _have_said_what_they_have(stage), "all have said what they have")
         account.tell(f"{BEHIND} runs a release without {TO}")
-        phases, enough = Phases(account), asyncio.Event()
+        phases, enough = DrillPhases(account), asyncio.Event()
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_until(enough, BLOCKS_PER_SECOND), name="load")
             since = await _play(stage, phases, asked.seconds / 3)
             enough.set()
-        await stage.settle()
-        await stage.attested(*PROVIDERS)
-        account.tell(f"at rest: {stage.heads()}")
-        await stage.hold()
-        stage.hold_quiet()
+        await stage.wait_until_idle()
+        await stage.wait_for_attestations(*PROVIDERS)
+        account.tell(f"at rest: {stage.format_heads()}")
+        await stage.check_invariants()
+        stage.check_no_alarms()
         providers = tuple(stage.providers.values())
-        account.must(
+        account.check(
             "each result names one contract, that of its position, at all nodes",
             _mixed(providers, since, account),
         )
@@ -102,22 +102,22 @@ async def upgrade(asked: Asked, account: Account) -> None:
 
 def _scenario(seed: int) -> Scenario:
     """Build matched, mismatched, cancelled and replaced trades with clients of all providers."""
-    told = mixed(ROUNDS)
+    told = plan_mixed_trades(ROUNDS)
     Random(seed).shuffle(told)  # noqa: S311 - for play, and the same each time
-    return trades(told, seed)
+    return script_trades(told, seed)
 
 
-async def _play(stage: Stage, phases: Phases, seconds: float) -> int:
+async def _play(stage: DrillNetwork, phases: DrillPhases, seconds: float) -> int:
     """Run the drill's phases; return the first position that the next contract decides."""
     phases.begin(BEFORE)
     await asyncio.sleep(seconds)
     phases.begin(VOTE)
     since = await _vote(stage)
-    await stage.until_true(lambda: MISSING in alarms(stage.providers[BEHIND]), f"{BEHIND} halts")
+    await stage.wait_for(lambda: MISSING in read_alarms(stage.providers[BEHIND]), f"{BEHIND} halts")
     phases.begin(HALTED)
-    stage.account.must("the node that lacks it says which one it needs", await _unsaid(stage))
+    stage.account.check("the node that lacks it says which one it needs", await _unsaid(stage))
     await asyncio.sleep(seconds)
-    stage.account.must("it decides nothing from there on, and keeps all", _decided(stage, since))
+    stage.account.check("it decides nothing from there on, and keeps all", _decided(stage, since))
     phases.begin(LEADS)
     await _lead(stage)
     phases.begin(ENDED)
@@ -133,15 +133,15 @@ async def _play(stage: Stage, phases: Phases, seconds: float) -> int:
     return since
 
 
-async def _lead(stage: Stage) -> None:
+async def _lead(stage: DrillNetwork) -> None:
     """Make the server that will be stopped the ledger's leader, so that stopping it hurts most."""
-    async with engine_of(stage.providers[PROVIDERS[0]]) as client:
-        if not await lead(client, BEHIND):
+    async with connect_to_server(stage.providers[PROVIDERS[0]]) as client:
+        if not await transfer_leadership(client, BEHIND):
             raise DemoError(f"the server of {BEHIND} does not come to lead the ledger")
     stage.account.tell(f"the server of {BEHIND} leads the ledger")
 
 
-async def _caught_up(stage: Stage, size: int) -> None:
+async def _caught_up(stage: DrillNetwork, size: int) -> None:
     """Wait until the node has decided its backlog and has answered promptly for a while."""
     behind, since = stage.providers[BEHIND], time.monotonic()
 
@@ -151,35 +151,35 @@ async def _caught_up(stage: Stage, size: int) -> None:
             since = time.monotonic()
         return time.monotonic() - since >= STEADY_SECONDS
 
-    await stage.until_true(is_steady, f"{BEHIND} has caught up")
+    await stage.wait_for(is_steady, f"{BEHIND} has caught up")
 
 
-def _is_at_rest(stage: Stage, behind: Provider, size: int) -> bool:
-    [(waiting,)] = rows(behind, "SELECT COUNT(*) FROM deferred")
-    if waiting or MISSING in alarms(behind) or entries_applied(behind) < size:
+def _is_at_rest(stage: DrillNetwork, behind: DemoProvider, size: int) -> bool:
+    [(waiting,)] = query_store(behind, "SELECT COUNT(*) FROM deferred")
+    if waiting or MISSING in read_alarms(behind) or entries_applied(behind) < size:
         return False
     own = [client for client in stage.clients.values() if client.firm.sp == BEHIND]
-    return all(client.is_ready() for client in own) and not waiting_longer_than(FRESH_SECONDS, behind)
+    return all(client.is_ready() for client in own) and not has_overdue_answer(FRESH_SECONDS, behind)
 
 
-def _have_said_what_they_have(stage: Stage) -> bool:
+def _have_said_what_they_have(stage: DrillNetwork) -> bool:
     query = "SELECT COUNT(DISTINCT sp) FROM act WHERE json_extract(act, '$.act') = 'installed'"
-    return all(rows(provider, query)[0][0] == len(PROVIDERS) for provider in stage.providers.values())
+    return all(query_store(provider, query)[0][0] == len(PROVIDERS) for provider in stage.providers.values())
 
 
-async def _vote(stage: Stage) -> int:
+async def _vote(stage: DrillNetwork) -> int:
     """Have two of three members vote for the next contract; return the first position it decides."""
     act = ActivateContract(contract=contract_id(TO))
     for sp in ("sp1", "sp2"):
         settings = load_settings(stage.providers[sp].folder / NODE_FILE)
         voted = await asyncio.to_thread(submit_act, settings, act, PATIENCE_SECONDS)
-        stage.account.tell(f"{sp}: {sentence(voted)}")
+        stage.account.tell(f"{sp}: {describe_outcome(voted)}")
     if voted.position is None or not voted.in_effect:
-        raise DemoError(f"two of three have voted, and it is not in effect: {sentence(voted)}")
+        raise DemoError(f"two of three have voted, and it is not in effect: {describe_outcome(voted)}")
     return voted.position + 1
 
 
-async def _unsaid(stage: Stage) -> list[str]:
+async def _unsaid(stage: DrillNetwork) -> list[str]:
     """Report if `yakujo status` does not name the missing contract or has the wrong exit code."""
     needed = contract_id(TO)
     code, out, _ = await stage.typed(BEHIND, "status", "--json", str(stage.providers[BEHIND].folder))
@@ -191,23 +191,23 @@ async def _unsaid(stage: Stage) -> list[str]:
     return [] if is_told else [f"exit code {code}, findings {findings}"]
 
 
-def _decided(stage: Stage, since: int) -> Iterator[str]:
+def _decided(stage: DrillNetwork, since: int) -> Iterator[str]:
     provider = stage.providers[BEHIND]
-    [(decided,)] = rows(provider, "SELECT COUNT(*) FROM decided WHERE position >= ?", since)
-    [(waiting,)] = rows(provider, "SELECT COUNT(*) FROM deferred")
+    [(decided,)] = query_store(provider, "SELECT COUNT(*) FROM decided WHERE position >= ?", since)
+    [(waiting,)] = query_store(provider, "SELECT COUNT(*) FROM deferred")
     stage.account.tell(f"{waiting} submissions wait at {BEHIND} for {TO}")
     if decided or not waiting:
         yield f"{BEHIND} has decided {decided} from position {since} on, and {waiting} wait"
 
 
-def _mixed(providers: tuple[Provider, ...], since: int, account: Account) -> Iterator[str]:
+def _mixed(providers: tuple[DemoProvider, ...], since: int, account: DrillLog) -> Iterator[str]:
     """Report decisions and results that name another contract than that of their position."""
     query = (
         "SELECT position, contract, json_extract(outcome, '$.contract') FROM decided"
         " JOIN outcome USING (position)"
     )
     for provider in providers:
-        found = rows(provider, query)
+        found = query_store(provider, query)
         for position, decided, told in found:
             due = contract_id(TO if position >= since else FROM)
             if not decided == told == due:
@@ -219,29 +219,31 @@ def _mixed(providers: tuple[Provider, ...], since: int, account: Account) -> Ite
             yield f"{provider.sp} has decided by {', '.join(sorted(counted))} alone"
 
 
-def _hold_waits(stage: Stage, phases: Phases) -> None:
+def _hold_waits(stage: DrillNetwork, phases: DrillPhases) -> None:
     """Check that no client of a running node waited long; log separately the waits for the halted node."""
     account, behind = stage.account, stage.providers[BEHIND]
     up = [provider for provider in stage.providers.values() if provider.sp != BEHIND]
-    waits = {f"first answers at {provider.sp}": first_answers(provider) for provider in up}
-    waits["results of trades between them"] = results_between(*up)
+    waits = {f"first answers at {provider.sp}": first_answer_waits(provider) for provider in up}
+    waits["results of trades between them"] = result_waits(*up)
     for whose, found in waits.items():
-        told_by_phase(phases, whose, found)
-    own, between = first_answers(behind), results_between(up[0], behind)
-    told_by_phase(phases, f"first answers at {BEHIND}", own)
+        log_waits_by_phase(phases, whose, found)
+    own, between = first_answer_waits(behind), result_waits(up[0], behind)
+    log_waits_by_phase(phases, f"first answers at {BEHIND}", own)
     name = f"first answers at {BEHIND} before the vote, and after it has caught up"
     waits[name] = [wait for wait in own if phases.of(wait.began) in (BEFORE, AFTER)]
     awaited = [wait.seconds for wait in between if phases.of(wait.began) not in (BEFORE, AFTER)]
-    account.tell(f"results between {up[0].sp} and {BEHIND} of what was said meanwhile: {summary(awaited)}")
-    account.must(
+    account.tell(
+        f"results between {up[0].sp} and {BEHIND} of what was said meanwhile: {summarize_waits(awaited)}"
+    )
+    account.check(
         f"nobody whose node was there has waited longer than {PAUSE_SECONDS_MAX:g} s for it, in any phase",
         _too_long(waits, phases),
         is_timed=True,
     )
 
 
-def _too_long(waits: Mapping[str, list[Wait]], phases: Phases) -> Iterator[str]:
+def _too_long(waits: Mapping[str, list[ClientWait]], phases: DrillPhases) -> Iterator[str]:
     for whose, found in waits.items():
         if not found:
             yield f"{whose}: none"
-        yield from longer_than(PAUSE_SECONDS_MAX, whose, found, phases)
+        yield from check_wait_limit(PAUSE_SECONDS_MAX, whose, found, phases)

@@ -9,10 +9,10 @@ from typing import Final, NamedTuple
 
 from canonical.message import Role
 from node.base.private_file import write_private
-from node.clients.staff import written
+from node.clients.staff import encode_staff_messages
 from node.network.network_file import Institution
-from node.trials.practise.steps import Step
-from node.trials.practise.turns import Turn
+from node.trials.practise.outcomes import PracticeOutcome
+from node.trials.practise.steps import PracticeStep
 
 NAMES: Final = {Role.BROKER: "practise-broker", Role.INVESTOR: "practise-manager"}
 _PARTS: Final = 4
@@ -37,16 +37,16 @@ poll_seconds = 0.2
 """
 
 
-class Taken(NamedTuple):
+class SentStep(NamedTuple):
     """A step that the simulated counterparty has sent for a trade. number: its order among all steps."""
 
     number: int
-    turn: Turn
+    turn: PracticeOutcome
     trade: str
     step: str
 
 
-class Counterparty:
+class PracticeCounterparty:
     """The file sender of `yakujo practise`, acting for fictional institutions. folder: the node's."""
 
     def __init__(self, folder: Path) -> None:
@@ -66,13 +66,15 @@ class Counterparty:
             self._place(one.role, "in").mkdir(mode=0o700, parents=True, exist_ok=True)
         return is_new
 
-    def say(self, role: Role, trade: str, turn: Turn, step: Step) -> None:
+    def say(self, role: Role, trade: str, turn: PracticeOutcome, step: PracticeStep) -> None:
         """Write a step's messages to the node's input folder, one atomic file for each submission."""
         number = self.taken[-1].number + 1 if self.taken else 1
         name = "_".join((f"{number:06}", turn, trade, step.name))
         for place, messages in enumerate(step.said):
-            write_private(self._place(role, "in") / f"{name}.{place:04}.json", written(messages))
-        self.taken.append(Taken(number, turn, trade, step.name))
+            write_private(
+                self._place(role, "in") / f"{name}.{place:04}.json", encode_staff_messages(messages)
+            )
+        self.taken.append(SentStep(number, turn, trade, step.name))
 
     def clear(self) -> None:
         """Delete the answer files, as a client would; the store keeps all answers."""
@@ -80,18 +82,18 @@ class Counterparty:
             for path in self._place(role, "out").glob("*.json"):
                 path.unlink(missing_ok=True)
 
-    def of(self, trade: str) -> list[Taken]:
+    def of(self, trade: str) -> list[SentStep]:
         """List the steps sent for a trade, in order."""
         return [one for one in self.taken if one.trade == trade]
 
     def _place(self, role: Role, part: str) -> Path:
         return self._folder / "exchange" / NAMES[role] / part
 
-    def _read(self) -> Iterator[Taken]:
+    def _read(self) -> Iterator[SentStep]:
         """Recover the sent steps from the input folder and the archive, where the node moves stored files."""
         for role in NAMES:
             for part in ("in", "archive"):
                 for path in self._place(role, part).glob("[0-9]*.json"):
                     parts = path.name.partition(".")[0].split("_")
-                    if len(parts) == _PARTS and parts[1] in set(Turn):
-                        yield Taken(int(parts[0]), Turn(parts[1]), parts[2], parts[3])
+                    if len(parts) == _PARTS and parts[1] in set(PracticeOutcome):
+                        yield SentStep(int(parts[0]), PracticeOutcome(parts[1]), parts[2], parts[3])

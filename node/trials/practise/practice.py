@@ -11,27 +11,27 @@ from pathlib import Path
 from typing import Final
 
 from canonical.answer_status import AnswerStatus
-from node.inspection.refused import refused_messages
-from node.inspection.trades import trades_after
-from node.inspection.view import View, network_now, reading
-from node.network.loading import load_network
+from node.inspection.rejections import list_rejected_messages
+from node.inspection.store_reader import StoreReader, load_current_network, open_reader
+from node.inspection.trades import list_trades_after
+from node.network.loader import load_network
 from node.setup.settings import NodeSettings
-from node.store import said_table
-from node.trials.practise.allowed import check_trial
-from node.trials.practise.counterparty import NAMES, Counterparty
-from node.trials.practise.saying import Heard
-from node.trials.practise.situation import Practised, practised
-from node.trials.practise.steps import CONSENT, FIRST, REFUSE, Step, is_new, next_step
-from node.trials.practise.turns import COMING, Turn, after
+from node.store import decrypted_table
+from node.trials.practise.counterparty import NAMES, PracticeCounterparty
+from node.trials.practise.messages import ClientMessages
+from node.trials.practise.outcomes import OUTCOME_TEXTS, PracticeOutcome, next_in_rotation
+from node.trials.practise.situation import PracticeTrade, load_practice_trade
+from node.trials.practise.steps import CONSENT, FIRST, REFUSE, PracticeStep, choose_next_step, is_new
+from node.trials.practise.trial_check import check_trial
 
 LOOK_SECONDS: Final = 0.5
 QUIET_SECONDS: Final = 3.0
 """The silence after which a trade counts as complete, although amounts could still follow separately."""
-TOLD_SECONDS: Final = 10.0
+RESULT_SECONDS: Final = 10.0
 """How long to wait for a step's result before reporting the step without it."""
 _REFUSALS: Final = 50
 
-SO: Final = {
+STATUS_TEXTS: Final = {
     AnswerStatus.PENDING: "it waits for what is missing",
     AnswerStatus.MISMATCHED: "it is mismatched",
     AnswerStatus.FUNDS_MISMATCHED: "its funds are mismatched",
@@ -54,12 +54,12 @@ class _Trade:
     """
 
     since: float
-    spoken: tuple[Step, Turn] | None = None
+    spoken: tuple[PracticeStep, PracticeOutcome] | None = None
     before: str = ""
 
 
 @dataclass
-class Practice:
+class PracticeSession:
     """A running simulated counterparty. folder: the node's. fixed: one outcome for all trades, or None.
 
     say: prints a sentence for the user.
@@ -67,7 +67,7 @@ class Practice:
 
     folder: Path
     settings: NodeSettings
-    fixed: Turn | None
+    fixed: PracticeOutcome | None
     say: Callable[[str], None]
     _trades: dict[str, _Trade] = field(default_factory=dict)
     _read: int = -1
@@ -76,57 +76,57 @@ class Practice:
     def __post_init__(self) -> None:
         """Raise NoTrialError, NetworkError."""
         self._network = load_network(self.settings.network_file)
-        check_trial(self.folder, self._network, network_now(self.settings))
-        self._counterparty = Counterparty(self.folder)
+        check_trial(self.folder, self._network, load_current_network(self.settings))
+        self._counterparty = PracticeCounterparty(self.folder)
 
     def connect(self) -> bool:
         """Create the counterparty's client settings files; return whether the node must reload them."""
         return self._counterparty.connect(self._network.institutions)
 
     @property
-    def coming(self) -> Turn:
+    def next_outcome(self) -> PracticeOutcome:
         """The outcome that the counterparty will play for the next new trade."""
         if self.fixed is not None:
             return self.fixed
         firsts = [one for one in self._counterparty.taken if not is_new([one.step])]
-        return after(firsts[-1].turn) if firsts else Turn.MATCHED
+        return next_in_rotation(firsts[-1].turn) if firsts else PracticeOutcome.MATCHED
 
-    def look(self) -> None:
+    def poll(self) -> None:
         """Read the node's store once, and send the next step of each trade that needs one."""
-        with reading(self.settings) as view:
-            self._tell_refused(view)
+        with open_reader(self.settings) as view:
+            self._report_rejections(view)
             for trade in self._news(view):
                 self._trades.setdefault(trade, _Trade(0)).since = time.monotonic()
             for trade, known in list(self._trades.items()):
                 is_quiet = time.monotonic() - known.since > QUIET_SECONDS
-                now = practised(view, trade, is_quiet=is_quiet)
-                if now is None or (self._go_on(view, now, known) and is_quiet):
+                now = load_practice_trade(view, trade, is_quiet=is_quiet)
+                if now is None or (self._advance(view, now, known) and is_quiet):
                     del self._trades[trade]
         self._counterparty.clear()
 
-    def _news(self, view: View) -> list[str]:
+    def _news(self, view: StoreReader) -> list[str]:
         """List the trades with new messages since the last poll, oldest first."""
-        last = said_table.last_position(view.connection)
+        last = decrypted_table.last_position(view.connection)
         if last == self._read:
             return []
-        found = trades_after(view, self._read)
+        found = list_trades_after(view, self._read)
         self._read = last
         return found[::-1]
 
-    def _go_on(self, view: View, trade: Practised, known: _Trade) -> bool:
+    def _advance(self, view: StoreReader, trade: PracticeTrade, known: _Trade) -> bool:
         """Send a trade's next step or report the last one's result; return whether it is done for now."""
         told = str(trade.last.position) if trade.last is not None else ""
         if known.spoken is not None:
             is_told = told != known.before and not trade.now.awaited
-            if not is_told and time.monotonic() - known.since < TOLD_SECONDS:
+            if not is_told and time.monotonic() - known.since < RESULT_SECONDS:
                 return False
             self._say_done(trade, *known.spoken, is_told=is_told)
             known.spoken = None
         before = self._counterparty.of(trade.now.trade)
-        turn = before[0].turn if before else self.coming
+        turn = before[0].turn if before else self.next_outcome
         accounts = [fund.account for fund in view.register.now.funds]
         taken = [one.step for one in before]
-        step = next_step(trade.now, turn, taken, accounts, consents=self._consents)
+        step = choose_next_step(trade.now, turn, taken, accounts, consents=self._consents)
         if step is None:
             return not trade.now.awaited
         if is_new(taken):
@@ -139,21 +139,23 @@ class Practice:
     def _consents(self) -> bool:
         """Whether to accept the client's next request: yes and no in turn, unless the outcome is fixed."""
         if self.fixed is not None:
-            return self.fixed is not Turn.REFUSED
+            return self.fixed is not PracticeOutcome.REFUSED
         answered = [one for one in self._counterparty.taken if one.step.startswith((CONSENT, REFUSE))]
         return len(answered) % 2 == 0
 
-    def _say_done(self, trade: Practised, step: Step, turn: Turn, *, is_told: bool) -> None:
-        so = SO.get(trade.told) if is_told and trade.told is not None else None
+    def _say_done(
+        self, trade: PracticeTrade, step: PracticeStep, turn: PracticeOutcome, *, is_told: bool
+    ) -> None:
+        so = STATUS_TEXTS.get(trade.told) if is_told and trade.told is not None else None
         text = f"{trade.reference}: {step.did}" + (f", so {so}" if so else "")
         is_last = self._counterparty.taken[-1].trade == trade.now.trade
         if step.name.startswith(FIRST) and is_last and self.fixed is None:
-            text += f"; the next trade {COMING[after(turn)]}"
+            text += f"; the next trade {OUTCOME_TEXTS[next_in_rotation(turn)]}"
         self.say(text)
 
-    def _tell_refused(self, view: View) -> None:
+    def _report_rejections(self, view: StoreReader) -> None:
         """Report messages that the provider rejected, which never reach the counterparty."""
-        found = [one for one in refused_messages(view, None, None, _REFUSALS) if one.at > self._began]
+        found = [one for one in list_rejected_messages(view, None, None, _REFUSALS) if one.at > self._began]
         for one in reversed(found):
             whose = "the other side's message" if one.client in NAMES.values() else f"what {one.client} sent"
             first = one.problems[0] if one.problems else None
@@ -162,9 +164,9 @@ class Practice:
             self._began = max(self._began, one.at)
 
 
-def _in_words(trade: Practised) -> str:
+def _in_words(trade: PracticeTrade) -> str:
     """Summarize the client's trade in a few words."""
-    heard = Heard(trade.now.heard)
+    heard = ClientMessages(trade.now.heard)
     terms, block = heard.terms, heard.block
     security = terms.instrument.japan_code or terms.instrument.isin
     quantity = f"{block.quantity:,} of {security}" if block is not None else str(security)

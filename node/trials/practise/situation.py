@@ -15,24 +15,24 @@ from canonical.contracts.facade import (
 )
 from canonical.message import Message, Role
 from canonical.result import Result
-from node.acts.offers import offers
-from node.acts.reading import in_force, standing_of
-from node.history.fate import senders_of
-from node.inspection.released import released
-from node.inspection.view import View
+from node.acts.offers import build_actions
+from node.acts.party_state import list_messages_in_force, load_party_state
+from node.history.message_state import find_senders
+from node.inspection.released_state import read_released_state
+from node.inspection.store_reader import StoreReader
 from node.trials.practise.counterparty import NAMES
-from node.trials.practise.steps import Situation
+from node.trials.practise.steps import PracticeSituation
 
 
 @dataclass(frozen=True, slots=True)
-class Practised:
+class PracticeTrade:
     """A trade between a client and the simulated counterparty.
 
     client: its name; empty if it has cancelled everything. reference: the client's reference. last: the
     latest result reported to both sides.
     """
 
-    now: Situation
+    now: PracticeSituation
     client: str
     reference: str
     last: Result | None
@@ -46,36 +46,36 @@ class Practised:
         return status_of(self.last, role, list(self.last.funds), whole=True)
 
 
-def practised(view: View, trade: str, *, is_quiet: bool) -> Practised | None:
+def load_practice_trade(view: StoreReader, trade: str, *, is_quiet: bool) -> PracticeTrade | None:
     """Load a practice trade's state; None if it does not exist or is between two real clients."""
     half = view.record(half_key(trade), Half)
     other = view.record(half_key(half.other), Half) if half is not None and half.other else None
-    halves = {_speaker(view, one): one for one in (half, other) if one is not None}
+    halves = {_sender(view, one): one for one in (half, other) if one is not None}
     own = next((one for name, one in halves.items() if name in NAMES.values()), None)
     client, theirs = next(((n, one) for n, one in halves.items() if n not in NAMES.values()), ("", None))
     if own is None and (theirs is None or len(halves) > 1 or other is not None):
         return None
     role = own.role if own is not None else _other(theirs)
-    heard, heard_at = _said(view, theirs)
-    said, said_at = _said(view, own)
-    told = released(view, trade)
+    heard, heard_at = _current_messages(view, theirs)
+    said, said_at = _current_messages(view, own)
+    told = read_released_state(view, trade)
     institution = _institution(own or theirs, role)
-    standing = standing_of(view, institution, trade)
-    now = Situation(
+    standing = load_party_state(view, institution, trade)
+    now = PracticeSituation(
         trade=trade,
         role=role,
         heard=heard,
         said=said,
         answers_last=heard_at > said_at,
-        has_likes=own is None and _has_likes(view, theirs),
+        has_likes=own is None and _has_lookalikes(view, theirs),
         status=told.last.status if told.last is not None else None,
         awaited=told.awaited,
         asked=view.state(change_key(trade)) is not None and bool(standing and standing.asked),
-        offers=offers(standing) if standing is not None else (),
+        offers=build_actions(standing) if standing is not None else (),
         is_quiet=is_quiet,
     )
     reference = (heard or said)[0].reference if heard or said else trade
-    return Practised(now, client, reference, told.last)
+    return PracticeTrade(now, client, reference, told.last)
 
 
 def _other(half: Half | None) -> Role:
@@ -88,22 +88,22 @@ def _institution(half: Half | None, role: Role) -> str:
     return half.broker if role is Role.BROKER else half.investor
 
 
-def _speaker(view: View, half: Half) -> str:
+def _sender(view: StoreReader, half: Half) -> str:
     """Return the name of the client that sent one side of a trade."""
     for statement in half.statements:
-        for name in senders_of(view.connection, statement.source.raw):
+        for name in find_senders(view.connection, statement.source.raw):
             return name
     return ""
 
 
-def _said(view: View, half: Half | None) -> tuple[tuple[Message, ...], int]:
+def _current_messages(view: StoreReader, half: Half | None) -> tuple[tuple[Message, ...], int]:
     """Return one side's current messages, and the ledger position of the last one."""
-    found = list(in_force(view, half)) if half is not None else []
+    found = list(list_messages_in_force(view, half)) if half is not None else []
     messages = tuple(message for _, together in found for message in together)
     return messages, max((position for position, _ in found), default=-1)
 
 
-def _has_likes(view: View, half: Half | None) -> bool:
+def _has_lookalikes(view: StoreReader, half: Half | None) -> bool:
     """Return whether the same client has other unmatched trades indistinguishable from this one."""
     assert half is not None
     for key in economics_keys(half, block_of(half)):

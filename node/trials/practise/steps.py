@@ -19,18 +19,18 @@ from canonical.message import (
 )
 from canonical.result import TradeStatus
 from canonical.submission import MESSAGES_MAX
-from node.acts.offers import Offer
+from node.acts.offers import TradeAction
 from node.setup.page_settings import Act
-from node.trials.practise.saying import (
-    Heard,
-    Saying,
-    at_another_price,
-    least_amount,
-    one_unit_off,
-    reference_of,
-    same,
+from node.trials.practise.messages import (
+    ClientMessages,
+    ReplyBuilder,
+    copy_client_figures,
+    derive_reference,
+    increase_price,
+    minor_unit,
+    shift_commission,
 )
-from node.trials.practise.turns import Turn
+from node.trials.practise.outcomes import PracticeOutcome
 
 REST, ASK = "rest", "ask"
 FIRST, TAKE, CONSENT, REFUSE, BACK = "first", "take", "consent", "refuse", "back"
@@ -42,7 +42,7 @@ _WHY: Final = "practice: the other side refuses this one"
 
 
 @dataclass(frozen=True, slots=True)
-class Situation:
+class PracticeSituation:
     """The facts about a trade from which the simulated counterparty chooses its next step.
 
     role: the counterparty's. heard, said: the client's current messages, and its own. answers_last: the
@@ -60,12 +60,12 @@ class Situation:
     status: TradeStatus | None = None
     awaited: bool = False
     asked: bool = False
-    offers: tuple[Offer, ...] = ()
+    offers: tuple[TradeAction, ...] = ()
     is_quiet: bool = True
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class PracticeStep:
     """The simulated counterparty's next messages. said: one tuple per submission. did: a description."""
 
     name: str
@@ -73,13 +73,18 @@ class Step:
     did: str
 
 
-def _step(name: str, messages: tuple[Message, ...], did: str) -> Step:
-    return Step(name, (messages,), did)
+def _step(name: str, messages: tuple[Message, ...], did: str) -> PracticeStep:
+    return PracticeStep(name, (messages,), did)
 
 
-def next_step(
-    now: Situation, turn: Turn, taken: Collection[str], accounts: Sequence[FundAccount], *, consents: bool
-) -> Step | None:
+def choose_next_step(
+    now: PracticeSituation,
+    turn: PracticeOutcome,
+    taken: Collection[str],
+    accounts: Sequence[FundAccount],
+    *,
+    consents: bool,
+) -> PracticeStep | None:
     """Choose the simulated counterparty's next step; None if it must wait or has finished.
 
     taken: the names of earlier steps. accounts: the investor's funds. consents: accept a pending request.
@@ -93,17 +98,21 @@ def next_step(
             _taking_back(now, BACK, "you have taken it back, and so has the other side") if now.said else None
         )
     if not now.said:
-        return _first(now, turn if is_new(taken) else Turn.MATCHED, taken, accounts)
+        return _first(now, turn if is_new(taken) else PracticeOutcome.MATCHED, taken, accounts)
     if now.status is TradeStatus.MATCH_AGREED:
-        return _asking(now, turn) if ASK not in taken and turn in (Turn.CANCELLED, Turn.AMENDED) else None
+        return (
+            _request_change(now, turn)
+            if ASK not in taken and turn in (PracticeOutcome.CANCELLED, PracticeOutcome.AMENDED)
+            else None
+        )
     if now.status not in _OPEN:
         return None
-    if turn is Turn.WITHDRAWN:
+    if turn is PracticeOutcome.WITHDRAWN:
         return _taking_back(now, ASK, "the other side takes back what it has said")
     if REST not in taken and all(not isinstance(one, _MONEY) for one in now.said):
-        is_refused = turn is Turn.REFUSED and not now.answers_last
+        is_refused = turn is PracticeOutcome.REFUSED and not now.answers_last
         return None if is_refused else _rest(now, turn)
-    return _taking(now) if now.answers_last else None
+    return _accept_figures(now) if now.answers_last else None
 
 
 def is_new(taken: Collection[str]) -> bool:
@@ -112,48 +121,48 @@ def is_new(taken: Collection[str]) -> bool:
 
 
 def _first(
-    now: Situation, turn: Turn, taken: Collection[str], accounts: Sequence[FundAccount]
-) -> Step | None:
+    now: PracticeSituation, turn: PracticeOutcome, taken: Collection[str], accounts: Sequence[FundAccount]
+) -> PracticeStep | None:
     """Build the first reply, once the client has sent enough or has gone quiet.
 
     There is a new first reply if the earlier one was cancelled or the client's messages have changed.
     """
-    heard = Heard(now.heard)
-    if not heard.stating or heard.block is None or not (heard.is_whole or now.is_quiet):
+    heard = ClientMessages(now.heard)
+    if not heard.with_details or heard.block is None or not (heard.is_whole or now.is_quiet):
         return None
-    reference = reference_of(now.trade, f"{FIRST}-{heard.stating[0].reference}")
+    reference = derive_reference(now.trade, f"{FIRST}-{heard.with_details[0].reference}")
     name = f"{FIRST}-{reference}"
     if name in taken:
         return None
-    saying = Saying(now.role, heard, reference, names_block=now.has_likes)
+    saying = ReplyBuilder(now.role, heard, reference, names_block=now.has_likes)
     if now.role is Role.INVESTOR and not heard.is_whole:
-        if turn is Turn.REFUSED:
+        if turn is PracticeOutcome.REFUSED:
             return _step(name, _refusing_block(saying), "the other side refuses the block")
         split = saying.block(accounts)
         return _step(name, split, "the other side splits it, and waits for your figures of its funds")
-    if turn is Turn.LATE:
+    if turn is PracticeOutcome.LATE:
         return _step(name, saying.block(accounts), "the other side has given the block alone")
-    funds, side = same(heard), heard.terms.side
-    if turn is Turn.REFUSED:
+    funds, side = copy_client_figures(heard), heard.terms.side
+    if turn is PracticeOutcome.REFUSED:
         refusal = _refusing(saying)
         if refusal:
             first = saying.whole(funds)[: MESSAGES_MAX - len(refusal)]
             said = first if now.role is Role.BROKER else first[:1]
             return _step(name, (*said, *refusal), "the other side refuses it")
-    if turn is Turn.OTHER_PRICE:
-        block, dearer = at_another_price(heard.block, funds, side)
+    if turn is PracticeOutcome.OTHER_PRICE:
+        block, dearer = increase_price(heard.block, funds, side)
         did = f"a price that is {_amount(Decimal(1), block.price.currency)} higher than yours"
         return _step(name, saying.whole(dearer, block), did)
-    if turn in (Turn.ONE_YEN_OFF, Turn.REFUSED, Turn.WITHDRAWN):
-        return _step(name, saying.whole(one_unit_off(funds, side)), _off(heard))
+    if turn in (PracticeOutcome.ONE_YEN_OFF, PracticeOutcome.REFUSED, PracticeOutcome.WITHDRAWN):
+        return _step(name, saying.whole(shift_commission(funds, side)), _off(heard))
     did = "the same figures as yours" if heard.funds else "the other side's figures for your split"
     return _step(name, saying.whole(funds), did)
 
 
-def _off(heard: Heard) -> str:
-    """Describe the change that `one_unit_off` makes."""
-    first = same(heard)[0]
-    unit, currency = least_amount(first.net.currency), first.net.currency
+def _off(heard: ClientMessages) -> str:
+    """Describe the change that `shift_commission` makes."""
+    first = copy_client_figures(heard)[0]
+    unit, currency = minor_unit(first.net.currency), first.net.currency
     word = "less" if first.commission.amount >= unit else "more"
     than = "you" if heard.funds else "usual"  # who affirms has sent no figures
     return f"{_amount(unit, currency)} {word} commission than {than} for {first.account.code}"
@@ -164,8 +173,8 @@ def _amount(value: Decimal, currency: str) -> str:
     return "one yen" if currency == "JPY" else f"{value} {currency}"
 
 
-def _refusing_block(saying: Saying) -> tuple[Message, ...]:
-    first = saying.heard.stating[0]
+def _refusing_block(saying: ReplyBuilder) -> tuple[Message, ...]:
+    first = saying.heard.with_details[0]
     return (
         BlockResponse(
             reference=saying.reference,
@@ -178,10 +187,10 @@ def _refusing_block(saying: Saying) -> tuple[Message, ...]:
     )
 
 
-def _refusing(saying: Saying) -> tuple[Message, ...]:
+def _refusing(saying: ReplyBuilder) -> tuple[Message, ...]:
     """Build rejections of the client's allocations or confirmations; none if it sent neither separately."""
     of_role = AllocationInstruction if saying.role is Role.BROKER else Confirmation
-    found = [one for one in saying.heard.stating if isinstance(one, of_role)][: MESSAGES_MAX - 1]
+    found = [one for one in saying.heard.with_details if isinstance(one, of_role)][: MESSAGES_MAX - 1]
     parties: list[dict[str, Any]] = [
         {"broker": one.broker, "investor": one.investor, "answers": one.reference} for one in found
     ]
@@ -196,32 +205,32 @@ def _refusing(saying: Saying) -> tuple[Message, ...]:
     )
 
 
-def _rest(now: Situation, turn: Turn) -> Step | None:
+def _rest(now: PracticeSituation, turn: PracticeOutcome) -> PracticeStep | None:
     """Build the amounts that follow a block sent alone: the client's, or as the outcome requires."""
-    heard = Heard(now.heard)
+    heard = ClientMessages(now.heard)
     if not (heard.is_whole or (now.role is Role.BROKER and heard.allocations)):
         return None
-    funds = same(heard)
-    is_off = turn is Turn.ONE_YEN_OFF
+    funds = copy_client_figures(heard)
+    is_off = turn is PracticeOutcome.ONE_YEN_OFF
     did = _off(heard) if is_off else "the other side's figures have come"
     if is_off:
-        funds = one_unit_off(funds, heard.terms.side)
-    return _step(REST, Saying(now.role, heard, reference_of(now.trade, REST)).money(funds), did)
+        funds = shift_commission(funds, heard.terms.side)
+    return _step(REST, ReplyBuilder(now.role, heard, derive_reference(now.trade, REST)).money(funds), did)
 
 
-def _asking(now: Situation, turn: Turn) -> Step:
+def _request_change(now: PracticeSituation, turn: PracticeOutcome) -> PracticeStep:
     """Build a request to cancel or amend the agreed trade."""
-    heard, own = Heard(now.heard), now.said[0].reference
-    saying = Saying(now.role, heard, reference_of(now.trade, ASK))
-    if turn is Turn.CANCELLED:
+    heard, own = ClientMessages(now.heard), now.said[0].reference
+    saying = ReplyBuilder(now.role, heard, derive_reference(now.trade, ASK))
+    if turn is PracticeOutcome.CANCELLED:
         return _taking_back(now, ASK, "the other side asks you to cancel it")
-    changed = saying.whole(one_unit_off(same(heard), heard.terms.side), replaces=own)
+    changed = saying.whole(shift_commission(copy_client_figures(heard), heard.terms.side), replaces=own)
     return _step(ASK, changed, f"the other side asks you to change it to {_off(heard)}")
 
 
-def _taking_back(now: Situation, name: str, did: str) -> Step:
+def _taking_back(now: PracticeSituation, name: str, did: str) -> PracticeStep:
     own = now.said[0]
-    reference = reference_of(now.trade, f"{name}-{own.reference}")
+    reference = derive_reference(now.trade, f"{name}-{own.reference}")
     return _step(name, (_cancelling(own, reference),), did)
 
 
@@ -229,17 +238,17 @@ def _cancelling(own: Message, reference: str) -> Cancellation:
     return Cancellation(reference=reference, broker=own.broker, investor=own.investor, cancels=own.reference)
 
 
-def _answering(now: Situation, *, consents: bool) -> Step | None:
+def _answering(now: PracticeSituation, *, consents: bool) -> PracticeStep | None:
     offer = next((one for one in now.offers if (one.act is Act.REFUSE) is not consents), None)
     if offer is None:
         return None
     name, did = (CONSENT, "consents to") if consents else (REFUSE, "refuses")
-    return Step(f"{name}-{offer.name}", offer.said, f"the other side {did} what you ask for")
+    return PracticeStep(f"{name}-{offer.name}", offer.said, f"the other side {did} what you ask for")
 
 
-def _taking(now: Situation) -> Step | None:
+def _accept_figures(now: PracticeSituation) -> PracticeStep | None:
     """Accept the client's figures, after it has corrected them to values unlike the counterparty's."""
     offer = next(iter(now.offers), None)
     if offer is None:
         return None
-    return Step(f"{TAKE}-{offer.name}", offer.said, "the other side takes over your new figures")
+    return PracticeStep(f"{TAKE}-{offer.name}", offer.said, "the other side takes over your new figures")

@@ -1,0 +1,68 @@
+"""Error messages, with remedies, for files that cannot be read or written.
+
+except OSError as error: raise SomeError(describe_read_error(path, error)) from error
+"""
+
+import errno
+import os
+from pathlib import Path
+from pwd import getpwuid
+
+
+def describe_read_error(path: Path, error: OSError) -> str:
+    """Format the error message for an unreadable file, with the cause and a remedy."""
+    return f"{path} cannot be read: {error.strerror or type(error).__name__}. {_remedy(path, error.errno)}"
+
+
+def describe_os_error(error: OSError) -> str:
+    """Format an OSError for operators: the file or folder, the cause and a remedy."""
+    if error.errno is None:
+        return str(error)
+    if error.filename is None:
+        return f"{error.strerror}. {_remedy(Path(), error.errno)}"
+    remedy = _remedy(Path(os.fsdecode(error.filename)), error.errno)
+    if error.errno in {errno.EACCES, errno.EPERM}:
+        remedy = "Let this user read and write there: change the owner or mode"
+    return f"{os.fsdecode(error.filename)}: {error.strerror}. {remedy}"
+
+
+def file_owner(path: Path) -> str:
+    """Return the user name of a file's owner, or "#UID" if the user has no name here."""
+    uid = path.stat().st_uid
+    try:
+        return getpwuid(uid).pw_name
+    except KeyError:
+        return f"#{uid}"  # as sudo takes it
+
+
+def describe_unwritable(folder: Path) -> str:
+    """Return why a folder is not writable (read-only disk or permissions), with a remedy."""
+    if os.statvfs(folder).f_flag & os.ST_RDONLY:  # as Linux leaves it after an error of the disk
+        return "lies on a disk that is mounted for reading alone: check it, and mount it for writing"
+    return "cannot be written by this user: change its owner or mode"
+
+
+def describe_wrong_owner(path: Path) -> str:
+    """Format the error message for a secret file that belongs to another user."""
+    owner = file_owner(path)
+    right = f"If the node runs as {owner}, write `sudo -u {owner}` in front of the command"
+    return f"{path} belongs to the user {owner}. {right}; else chown it to the user of the node"
+
+
+def _remedy(path: Path, number: int | None) -> str:
+    match number:
+        case errno.ENOENT | errno.ENOTDIR:
+            there = next(folder for folder in path.absolute().parents if os.path.exists(folder))  # noqa: PTH110 - it never raises
+            only = "" if there == path.absolute().parent else f": of its folders there is only {there}"
+            return f"Correct the name, or put the file there{only}"
+        case errno.EACCES | errno.EPERM:
+            return "Let this user read it: change its owner or mode"
+        case errno.EISDIR:
+            return "It is a folder: name a file in it"
+        case errno.ENOSPC | errno.EDQUOT:
+            return "Make room there, or name another place"
+        case errno.EROFS:
+            return "Mount its file system for writing, or name another place"
+        case errno.EEXIST:
+            return "Move it away, or name another place"
+    return "Check the disk and its file system, or take the file from a backup"

@@ -1,0 +1,100 @@
+"""Explains to operators why the FIX engine rejected a logon, or the client our response."""
+
+import asyncio
+import re
+from datetime import UTC, datetime
+from typing import NamedTuple
+
+from adapters.links.fix.field_scanner import HEAD_BYTES_MAX, TOO_LOW, tag_value
+from adapters.links.fix.logon import Logon, add_logout_text
+from adapters.links.fix.rejected_logons import sanitize_for_log
+from adapters.links.fix.settings import FixSession
+from adapters.links.fix.streams import ByteStream
+
+ANSWER_SECONDS_MAX = 10.0
+_ANSWER_BYTES_MAX = 4096
+_WHOLE = re.compile(rb"\x0110=[^\x01]{0,8}\x01")
+_LOGOUT = b"\x0135=5\x01"
+_TEXT_MAX = 160
+
+
+async def read_first_message(stream: ByteStream) -> bytes:
+    """Read a stream until one FIX message is complete or the peer closes; return all bytes read."""
+    came = b""
+    async with asyncio.timeout(ANSWER_SECONDS_MAX):
+        while not _WHOLE.search(came) and len(came) < _ANSWER_BYTES_MAX and (chunk := await stream.read()):
+            came += chunk
+    return came
+
+
+class LogonRejection(NamedTuple):
+    """The engine's rejection of a FIX logon: the reason for operators, and the bytes for the client."""
+
+    reason: str
+    answer: bytes
+
+
+def diagnose_engine_rejection(
+    answer: bytes, logon: Logon, latency_seconds_max: int, *, is_double: bool
+) -> LogonRejection | None:
+    """Explain why the engine rejected a logon (sequence number, hours, clock); None if it did not.
+
+    is_double: the client has another connection.
+    """
+    kind, text = tag_value(answer, 35), tag_value(answer, 58)
+    if kind == "A":
+        return None
+    if numbers := TOO_LOW.search(text):
+        reason = (
+            f"its sequence number (tag 34) is {numbers[2]}, and {numbers[1]} is expected: ask the client to "
+            f"go on with {numbers[1]}, or to restart the numbers of both sides (141=Y)"
+        )
+    elif text:
+        reason = f"the FIX engine refuses it: {sanitize_for_log(text, _TEXT_MAX)}"
+    elif is_double:
+        reason = (
+            "it is logged on already over another connection, which answers: find out which engine that is, "
+            "and have the client stop one of the two"
+        )
+    elif _seconds_off(logon) > latency_seconds_max:
+        reason = (
+            f"its clock (tag 52) is more than {latency_seconds_max} seconds from ours: ask the client to set "
+            "it, and check this machine's"
+        )
+    else:
+        reason = "it is outside the hours in its file: correct them there, or tell the client when to connect"
+        if kind == "5":
+            answer = add_logout_text(answer, "outside the session's hours")
+    return LogonRejection(reason, answer)
+
+
+def diagnose_sequence_logout(message: bytes, session: FixSession) -> str | None:
+    """Explain a client's Logout that calls our sequence number too low; None for other messages.
+
+    Our Logon response sets 141=Y only if the client's Logon does. A Logon does not show the number expected:
+    it is also above 1 after failed attempts, and a reset would lose the client's queued messages. QuickFIX
+    also takes an unsolicited 141=Y for a new logon, so both engines would loop. The Logout does show the
+    number, and the engine continues with it: see `SequenceResetPolicy`.
+    """
+    text = tag_value(message, 58) if _LOGOUT in message[:HEAD_BYTES_MAX] else ""
+    if "too low" not in text:
+        return None
+    too_low = "our sequence number (tag 34) is too low for it"
+    if "logon" not in session.reset_on:
+        return f"{too_low}: ask the client to restart the numbers of both sides (141=Y)"
+    if TOO_LOW.search(text):
+        return (
+            f"{too_low}: it counts on, and gets in at its next logon. Take reset_on out of its file, or ask "
+            "the client to restart its own numbers at each logon (141=Y)"
+        )
+    what = "its own numbers at each logon (141=Y), as reset_on in its file says"
+    return f"{too_low}: ask the client to restart {what}"
+
+
+def _seconds_off(logon: Logon) -> float:
+    """How far the client's clock is from ours, as far as it says."""
+    try:
+        sent = datetime.strptime(logon.value(52)[:17], "%Y%m%d-%H:%M:%S").replace(tzinfo=UTC)
+    except ValueError:
+        return 0.0
+    return abs((datetime.now(UTC) - sent).total_seconds())

@@ -1,0 +1,117 @@
+"""The fast path for reading a valid message; it gives the same document as the traced reader.
+
+It records no origins, and raises FastReadError or ConversionError at the first error.
+"""
+
+from collections.abc import Iterable, Mapping
+from collections.abc import Set as AbstractSet
+from typing import Any
+
+from adapters.format import Fields, ShapedFields
+from adapters.mapping.converters import ConverterOptions
+from adapters.mapping.currency import CURRENCY_OF_OTHER_PARTS
+from adapters.mapping.paths import Path, Tree
+from adapters.mapping.plan import SHAPES_KEPT_MAX, ReadPlan, build_plan, compute_shape
+from adapters.mapping.rules import HERE, PARENT, GroupRule, MappingFile, RuleLevel
+from adapters.mapping.steps import FastReadError, compile_steps, currency_options
+
+
+def read_fast(
+    mapping: MappingFile, native: Fields, given: Mapping[str, str], wanted: AbstractSet[str]
+) -> Tree:
+    """Map the `wanted` fields of a valid native message to a canonical document; raise at any error."""
+    fields: Tree = {**native, **given}
+    said = mapping.currency.get(fields) or given.get(CURRENCY_OF_OTHER_PARTS)
+    if said and not isinstance(said, str):
+        raise FastReadError
+    options = currency_options(said or mapping.currency.default)
+    document: Tree = {}
+    plan = _plan(mapping, native, given, fields) if mapping.has_nested_paths else None
+    _read_level(mapping, plan, fields, document, options, wanted)
+    return document
+
+
+def _plan(mapping: MappingFile, native: Fields, given: Mapping[str, str], fields: Tree) -> ReadPlan:
+    """What the mapping has to do in a message of this shape."""
+    plans, choosing = mapping.plans, mapping.filter_names
+    shape = native.shape if isinstance(native, ShapedFields) else compute_shape(native, choosing)
+    key = shape, compute_shape(given, choosing)
+    plan: ReadPlan | None = plans.get(key)
+    if plan is None:
+        if len(plans) >= SHAPES_KEPT_MAX:
+            plans.clear()
+        plan = plans[key] = build_plan(mapping, compute_shape(fields, choosing))
+    return plan
+
+
+def _read_level(
+    rules: RuleLevel,
+    plan: ReadPlan | None,
+    native: Tree,
+    canonical: Tree,
+    options: ConverterOptions,
+    wanted: AbstractSet[str] | None = None,
+) -> None:
+    """Read fields and groups; `plan` says which of them, where the shape is known."""
+    if plan is not None:
+        for step in plan.steps:
+            step(native, canonical, options)
+    else:
+        for name, step in compile_steps(rules):
+            if not name or name in native:
+                step(native, canonical, options)
+    for group, of_group in plan.groups if plan is not None else rules.groups_read:
+        if wanted is None or group.to_path[0].name in wanted:
+            if of_group is None:
+                _read_group(group, native, canonical, options)
+            elif all([holds(native) for holds in of_group.tests]):  # noqa: C419 - mostly there is none
+                read = ensure_list(canonical, group.to_path)
+                for get_entry, of_entry in of_group.entries:
+                    value = {**group.preset_values}
+                    read.append(value)
+                    _read_level(group, of_entry, get_entry(native), value, options)
+
+
+def _read_group(group: GroupRule, native: Tree, canonical: Tree, options: ConverterOptions) -> None:
+    if group.trigger_field and group.trigger_field not in native:
+        return
+    for condition in group.conditions:
+        if not condition.holds(native):
+            return
+    entries = [entry for entry in _entries(group, native) if isinstance(entry, dict)]
+    if not entries:
+        if group.required:
+            raise FastReadError
+        return
+    read = ensure_list(canonical, group.to_path)
+    for entry in entries:
+        value = {**group.preset_values}
+        read.append(value)
+        inside = {**entry, PARENT: native} if group.reads_parent else entry
+        _read_level(group, None, inside, value, options)
+
+
+def _entries(group: GroupRule, native: Tree) -> Iterable[Any]:
+    path = group.at_path
+    if group.at == HERE:
+        return (native,)
+    *holders, last = path
+    part: Any = native
+    for step in holders:
+        part = None if step.chooses else part.get(step.name)
+        if part.__class__ is not dict:
+            return group.get_entries(native)  # there is a list on the way, or nothing
+    return last.entries(part.get(last.name))
+
+
+def ensure_list(tree: Tree, path: Path) -> list[Tree]:
+    """Return the list at `path` in a field tree, creating it if necessary."""
+    for step in path[:-1]:
+        if step.index is None:
+            tree = tree.setdefault(step.name, {})
+        else:
+            entries = tree.setdefault(step.name, [])
+            entries.extend({} for _ in range(step.index + 1 - len(entries)))
+            tree = entries[step.index]
+    found: list[Tree] = tree.setdefault(path[-1].name, [])
+    return found

@@ -1,0 +1,110 @@
+"""Merges a mapping file with the base file that it `extends`, as TOML tables.
+
+    leaves_out = ["573", "about"]   native or canonical places whose rules in the other file are not taken
+    [[field]] at = "88"             changes the rule with the same `at` and `to`: what it names counts, the
+    to = "reason"                   rest stays as the other file has it
+    codes = { ... }
+
+Rules that the other file has no like of are added behind its own. A constant is alike where `at` and `where`
+are, a group where `at` and `to` are; what stands in a group is joined in the same way.
+
+A material field that `leaves_out` names is added to `ignores`: the client has decided not to have it read. It
+needs no rule in the other file, where earlier releases had one that rejected the field.
+"""
+
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from adapters.mapping.field_classes import FieldClasses, field_classes
+
+Table = dict[str, Any]
+Likeness = Callable[[Table], object]
+
+LEAVES_OUT, IGNORES = "leaves_out", "ignores"
+
+
+class ExtensionError(ValueError):
+    """A mapping file's overrides do not fit the base file that it extends."""
+
+
+def merge_mappings(base: Table, own: Table) -> Table:
+    """Return the mapping table `base` with the overrides and additions of `own`. Raises ExtensionError."""
+    classes = field_classes(str(base.get("format", "")))
+    joined = _extended(base, own, classes, "")
+    named = (base.get(IGNORES, []), own.get(IGNORES, []))
+    if not all(isinstance(each, str | list) for each in named):
+        return joined  # validation names the mistake
+    ignored = [*_several(named[0]), *_several(named[1]), *_left_unread(own, classes, "")]
+    return {**joined, IGNORES: ignored} if ignored else joined
+
+
+def _left_unread(own: Table, classes: FieldClasses, holder: str) -> Iterator[str]:
+    """Yield the material fields that `leaves_out` names and that get no new rule."""
+    replaced = {place for kind in _LIKENESS for rule in own.get(kind, ()) for place in _places(rule)}
+    for place in own.get(LEAVES_OUT, []):
+        if place not in replaced and classes.is_material(f"{holder}{place}"):
+            yield f"{holder}{place}"
+    for group in own.get("group", ()):
+        yield from _left_unread(group, classes, _inside(holder, group))
+
+
+def _inside(holder: str, group: Table) -> str:
+    at = group.get("at", "@")
+    return holder if at == "@" else f"{holder}{at}/"
+
+
+def _extended(base: Table, own: Table, classes: FieldClasses, holder: str) -> Table:
+    """Join two files, or two groups. holder: the native place of the group, "78/"."""
+    left_out = own.get(LEAVES_OUT, [])
+    rules = {kind: _joined(base, own, kind, classes, holder) for kind in _LIKENESS}
+    known = {place for kind in _LIKENESS for rule in base.get(kind, ()) for place in _places(rule)}
+    if strangers := [at for at in left_out if at not in known and not classes.is_material(f"{holder}{at}")]:
+        raise ExtensionError(
+            f"{LEAVES_OUT}: no rule there is for {', '.join(strangers)}: take it off the list"
+        )
+    settings = {name: value for name, value in own.items() if name != LEAVES_OUT}
+    return {**base, **settings, **rules}
+
+
+def _joined(base: Table, own: Table, kind: str, classes: FieldClasses, holder: str) -> list[Table]:
+    likeness, left_out = _LIKENESS[kind], own.get(LEAVES_OUT, [])
+    changes: dict[object, Table] = {}
+    kept = [rule for rule in base.get(kind, ()) if _places(rule).isdisjoint(left_out)]
+    there = {likeness(rule) for rule in kept}
+    added = []
+    for rule in own.get(kind, ()):
+        like = likeness(rule)
+        if like not in there:
+            added.append(rule)
+        elif like in changes:
+            text = f"two rules change the same one: name its place in {LEAVES_OUT}, and give all its rules"
+            raise ExtensionError(f"{rule['at']}: {text}")
+        else:
+            changes[like] = rule
+
+    def change(rule: Table, new: Table) -> Table:
+        return _extended(rule, new, classes, _inside(holder, rule)) if kind == "group" else {**rule, **new}
+
+    return [
+        change(rule, changes[like]) if (like := likeness(rule)) in changes else rule for rule in kept
+    ] + added
+
+
+def _places(rule: Table) -> set[str]:
+    """The places that a rule goes by: the first native one and the first canonical one."""
+    return {next(_several(rule[name]), "") for name in ("at", "to") if name in rule}
+
+
+def _several(value: Any) -> Iterator[str]:
+    yield from (value,) if isinstance(value, str) else value
+
+
+def _joins(rule: Table) -> object:
+    return tuple(_several(rule.get("at", ""))), tuple(_several(rule.get("to", "")))
+
+
+def _stands(rule: Table) -> object:
+    return rule.get("at"), repr(sorted(rule.get("where", {}).items()))
+
+
+_LIKENESS: dict[str, Likeness] = {"field": _joins, "constant": _stands, "group": _joins}

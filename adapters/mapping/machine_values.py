@@ -1,0 +1,39 @@
+"""Normalizes machine-written values: floating-point noise in prices and amounts, and FIX times."""
+
+import re
+from decimal import Decimal
+
+from canonical.amounts import DIGITS_MAX
+from canonical.currencies import MINOR_UNITS
+
+PRICE_DECIMALS_MAX = 10  # as canonical.amounts.Rate has them
+BINARY_DIGITS = 15  # that a binary fraction of 64 bits holds exactly; what stands behind them is chance
+_FIX_TIME = re.compile(r"^([0-9]{4})([0-9]{2})([0-9]{2})-([0-9:.]+)$")
+
+
+def normalize_decimals(kind: str, text: str, value: Decimal, currency: str) -> Decimal:
+    """Round a price to the canonical precision, or remove floating-point noise from an amount.
+
+    kind: "value" for a price. text: the number as it was sent.
+    """
+    if len(text) <= PRICE_DECIMALS_MAX or "." not in text:
+        return value
+    if kind != "value":
+        return _without_binary_rest(value, currency)
+    # More digits before the point are rejected, and nobody can round them.
+    return round(value, PRICE_DECIMALS_MAX) if value.adjusted() < DIGITS_MAX else value
+
+
+def _without_binary_rest(amount: Decimal, currency: str) -> Decimal:
+    """500550 yen for 500550.00000000006; an amount whose further decimals may be meant as it is."""
+    units = MINOR_UNITS.get(currency)
+    if units is None or len(amount.as_tuple().digits) <= BINARY_DIGITS:
+        return amount
+    decimals = BINARY_DIGITS - 1 - (amount.adjusted() + 1)  # the last of the digits may be off after a sum
+    whole = round(amount, units)
+    return whole if decimals >= units and round(amount, decimals) == whole else amount
+
+
+def fix_time_to_iso(text: str) -> str | None:
+    """Convert a FIX UTC timestamp to ISO 8601; None for any other text."""
+    return _FIX_TIME.sub(r"\1-\2-\3T\4Z", text) if _FIX_TIME.match(text) else None

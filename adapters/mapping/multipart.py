@@ -1,0 +1,195 @@
+"""Merges the native messages of a multi-part submission into the document of its head."""
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Set as AbstractSet
+from decimal import Decimal
+
+from adapters.bounded_problem import build_problem
+from adapters.format import NativeMessage
+from adapters.mapping.currency import CURRENCY_OF_OTHER_PARTS
+from adapters.mapping.paths import compile_getter, get_first, parse_path, put
+from adapters.mapping.read import FIELD_CHARACTERS_MAX, MessageReading, ReadContext, ValueOrigin, read_one
+from adapters.mapping.rules import HERE, MappingFile, PartsRule
+from adapters.mapping.shared_values import share_common_terms
+from canonical.amounts import total
+from canonical.currencies import MINOR_UNITS
+from canonical.problems import Problem, Rule, shortened
+
+_OF_EACH = ("block", "broker", "investor")  # in a message about a fund the first one has the fund's figures
+_OWN_PRICE = "block/price", compile_getter(parse_path("block/price"))
+_PART = re.compile(r"part (\d+): ")
+
+
+def read_parts(
+    mapping: MappingFile,
+    parts: Sequence[NativeMessage],
+    given: ReadContext,
+    wanted: AbstractSet[str],
+    *,
+    traced: bool = False,
+) -> MessageReading:
+    """Read one native message, or several parts with the head first, into one canonical document.
+
+    wanted: the canonical fields that matter. traced: record each value's origin, which is needed to report
+    problems at the right fields.
+    """
+    stated = (mapping.currency.get(part.fields) for part in parts) if len(parts) > 1 else ()
+    if currency := next((one for one in stated if isinstance(one, str) and one in MINOR_UNITS), None):
+        given = {**given, CURRENCY_OF_OTHER_PARTS: currency}
+    whole, *others = (read_one(mapping, part, given, wanted, traced=traced) for part in parts)
+    if not others:
+        return whole
+    rule = mapping.parts
+    assert rule is not None, f"{mapping.message} comes in one part"
+    adds_up = bool(rule.summed) and not (rule.head_lacks and is_head(rule, parts[0]))
+    for number, other in enumerate(others, start=2):
+        share_common_terms(whole, other)
+        _join(rule, whole, other, f"part {number}: ", adds_up=adds_up)
+    if adds_up and rule.head_lacks:  # no message is about the block, so it goes by what all have in common
+        whole.document["reference"] = get_first(parts[0].fields, parse_path(rule.key))
+    return whole
+
+
+def is_head(rule: PartsRule, part: NativeMessage) -> bool:
+    """Return whether a part of a multi-part message covers the whole trade rather than one fund."""
+    node: object = part.fields
+    for name in rule.head_lacks.split("/"):
+        node = node.get(name) if isinstance(node, dict) else None
+    return node is None
+
+
+def is_head_of_several(rule: PartsRule, part: NativeMessage) -> bool:
+    """Return whether a message covers the whole trade and announces further parts for its funds."""
+    count = get_first(part.fields, parse_path(rule.total)) if rule.total and rule.head_lacks else None
+    return isinstance(count, str) and count.strip("0") != "" and is_head(rule, part)
+
+
+def own_reference(mapping: MappingFile, part: NativeMessage) -> str:
+    """Return the reference of one part of a multi-part message; empty if it has none."""
+    for rule in mapping.field:
+        if rule.reads and rule.to[0] == "reference" and all(c.holds(part.fields) for c in rule.conditions):
+            found = rule.look_up(part.fields)
+            return found if isinstance(found, str) else ""
+    return ""
+
+
+def attribute_to_part(problem: Problem) -> tuple[int, Problem]:
+    """Return the number (from 1) of the part that a problem concerns, and the problem unprefixed."""
+    found = _PART.match(problem.field)
+    if found is None:
+        return 1, problem
+    return int(found[1]), problem.model_copy(update={"field": problem.field[found.end() :]})
+
+
+def own_problems(
+    rule: PartsRule, problems: Iterable[Problem], *, is_head: bool, knows_head: bool
+) -> tuple[Problem, ...]:
+    """Filter one part's problems to those that no other part of the message could resolve.
+
+    The head omits the funds' fields, and the other parts may omit the head's. knows_head: the parts were read
+    as the kind that the head states; until then, missing fields are not held against them.
+    """
+
+    def is_own(problem: Problem) -> bool:
+        name = problem.path.partition(".")[0]
+        if not rule.head_lacks or name in ("", HERE, *rule.same):
+            return True
+        if is_head:
+            return name not in rule.joined
+        if name in rule.joined:
+            return knows_head or problem.rule is not Rule.REQUIRED
+        return name in _OF_EACH and problem.rule is not Rule.REQUIRED
+
+    return tuple(filter(is_own, problems))
+
+
+def _join(
+    rule: PartsRule, whole: MessageReading, other: MessageReading, shown: str, *, adds_up: bool
+) -> None:
+    """Add a part: its lists to the lists of the whole, its problems and disagreements to the problems.
+
+    shown: what stands before its places, "part 2: ". adds_up: whether the block is the sum of the parts, as
+    none is about the block itself.
+    """
+    shifts = {name: len(whole.document.get(name, ())) for name in rule.joined}
+    whole.problems += _problems(rule, other, shifts, shown)
+    for name in rule.joined:
+        whole.document.setdefault(name, []).extend(other.document.get(name, ()))
+        if whole.places is not None and other.places is not None:
+            whole.places |= {
+                _moved(path, shifts): ValueOrigin(shown + origin.field, origin.text, origin.line)
+                for path, origin in other.places.items()
+                if path.startswith(f"{name}/")
+            }
+    for path in rule.summed_paths if adds_up else ():
+        put(whole.document, path, _sum(*(get_first(reading.document, path) for reading in (whole, other))))
+    is_refused = any(is_relevant(problem, whole.wanted) for problem in whole.problems)
+    for name, get in (*rule.same_getters, *((_OWN_PRICE,) if adds_up else ())):
+        if get(whole.document) != get(other.document):
+            whole.problems += _differing(whole, other, name, shown, is_refused=is_refused)
+
+
+def _sum(one: object, other: object) -> object:
+    """Two numbers or amounts of money together; None where one is missing, or in another currency."""
+    if isinstance(one, Decimal) and isinstance(other, Decimal):
+        return total((one, other))
+    if isinstance(one, dict) and isinstance(other, dict) and one.get("currency") == other.get("currency"):
+        return {**one, "amount": _sum(one.get("amount"), other.get("amount"))}
+    return None
+
+
+def _problems(
+    rule: PartsRule, other: MessageReading, shifts: dict[str, int], shown: str
+) -> Iterator[Problem]:
+    """The problems with a part, but for those with what only the head says."""
+    for problem in other.problems:
+        head = problem.path.partition(".")[0]
+        if head in ("", HERE, *rule.joined, *rule.same):
+            path = _moved(problem.path.replace(".", "/"), shifts).replace("/", ".")
+            field = (shown + problem.field)[:FIELD_CHARACTERS_MAX]
+            yield problem.model_copy(update={"field": field, "path": path})
+
+
+def _moved(path: str, shifts: dict[str, int]) -> str:
+    """A canonical place of a part as it is in the whole: the first fund of the second part is the second."""
+    head, _, rest = path.partition("/")
+    index, _, tail = rest.partition("/")
+    return f"{head}/{int(index) + shifts[head]}/{tail}" if head in shifts and index.isdecimal() else path
+
+
+def is_relevant(problem: Problem, wanted: AbstractSet[str]) -> bool:
+    """Return whether a problem concerns a wanted field; a cancellation, for example, needs few."""
+    head = problem.path.partition(".")[0].partition("[")[0]
+    return head in ("", HERE) or head in wanted
+
+
+def _differing(
+    whole: MessageReading, other: MessageReading, name: str, shown: str, *, is_refused: bool
+) -> Iterator[Problem]:
+    """A problem for each value below `name` that the part says otherwise than the head; one if not traced.
+
+    is_refused: other problems are told already. What is missing may then follow from them: who buys, from a
+    wrong code for the side.
+    """
+    if whole.places is None or other.places is None:
+        yield build_problem(
+            field=name, rule=Rule.STRUCTURE, text="differs from the first part: read traced to see"
+        )
+        return
+    for path in sorted({*whole.places, *other.places}):
+        head, part = whole.places.get(path), other.places.get(path)
+        if is_refused and (head is None or part is None):
+            continue
+        if f"{path}/".startswith(f"{name}/") and (head.text if head else "") != (part.text if part else ""):
+            place = part or head
+            assert place is not None
+            said = shortened(head.text) if head else "nothing"
+            yield build_problem(
+                field=shown + place.field,
+                value=shortened(part.text) if part else "",
+                rule=Rule.STRUCTURE,
+                text=f"the first part has {said}: all parts of a trade must have the same value",
+                path=path.replace("/", "."),
+                line=place.line,
+            )

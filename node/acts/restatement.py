@@ -1,0 +1,205 @@
+"""Rewrite a party's own messages so that they carry the counterparty's figures.
+
+Pure. Messages that were submitted together stay together. A fund that the counterparty lacks is dropped, an
+extra one is added, and agreed funds stay as they are.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from typing import Any
+
+from pydantic import ValidationError
+
+from canonical.contracts.facade import account_key
+from canonical.identifiers import LinkKind
+from canonical.message import (
+    AllocationInstruction,
+    Cancellation,
+    Confirmation,
+    ExecutionNotice,
+    InvestorCalculation,
+    Message,
+)
+from canonical.trade import Allocation, BlockFigures, FundFigures, Terms
+
+UNNAMED = "-"
+
+Group = tuple[Message, ...]
+Parts = Mapping[str, Sequence[FundFigures]]
+Calculated = Confirmation | InvestorCalculation
+Stating = ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalculation
+
+
+def figures_by_account(messages: Iterable[Message], without: AbstractSet[str] = frozenset()) -> Parts:
+    """Collect the fund figures of messages by account key, skipping the accounts in `without`."""
+    found: dict[str, list[FundFigures]] = defaultdict(list)
+    for message in messages:
+        for fund in message.funds if isinstance(message, Calculated) else ():
+            if account_key(fund.account) not in without:
+                found[account_key(fund.account)].append(fund)
+    return found
+
+
+def last_block(messages: Iterable[Message]) -> BlockFigures | None:
+    """Return the last block figures that the messages state, if any."""
+    found = [one.block for one in messages if isinstance(one, Stating) and one.block is not None]
+    return found[-1] if found else None
+
+
+def restate_messages(
+    said: Sequence[Group], heard: Sequence[Message], matched: AbstractSet[str], *, with_block: bool
+) -> Iterator[Group]:
+    """Yield replacements with the counterparty's figures. with_block: adopt its block and terms too."""
+    taking = _Restater(said, heard, matched, with_block=with_block)
+    for together in said:
+        if any(taking.changes(message) for message in together):
+            yield tuple(map(taking.instead, together))
+    yield from taking.beside
+
+
+def build_confirmation(said: Sequence[Group], heard: Sequence[Message]) -> Group:
+    """Build a broker's confirmation from the investor's figures, plus an execution notice if needed."""
+    own = [one for together in said for one in together if isinstance(one, ExecutionNotice)]
+    theirs = [one for one in heard if isinstance(one, InvestorCalculation)]
+    block = last_block(heard)
+    if not theirs:
+        return ()
+    like = own[-1] if own else theirs[-1]
+    both: dict[str, Any] = {
+        "reference": UNNAMED,
+        "broker": like.broker,
+        "investor": like.investor,
+        "terms": like.terms,
+    }
+    links = tuple(link for link in like.links if link.kind not in (LinkKind.BROKER_BLOCK, LinkKind.EXECUTION))
+    funds = tuple(_nameless(fund) for one in theirs for fund in one.funds)
+    try:
+        figures = Confirmation(**both, links=links, funds=funds)
+        if own:
+            return (figures,)
+        return (ExecutionNotice(**both, links=links, block=block), figures) if block is not None else ()
+    except ValidationError:  # an account stands twice, as it may in several messages
+        return ()
+
+
+class _Restater:
+    """Copies the counterparty's figures into own messages. beside: new messages for extra funds."""
+
+    def __init__(
+        self, said: Sequence[Group], heard: Sequence[Message], matched: AbstractSet[str], *, with_block: bool
+    ) -> None:
+        stating = [one for one in heard if isinstance(one, Stating)]
+        self._terms = stating[-1].terms if with_block and stating else None
+        self._block = last_block(heard) if with_block else None
+        self._theirs, self._matched = figures_by_account(heard, matched), matched
+        own = [one for together in said for one in together if isinstance(one, Calculated)]
+        ours = figures_by_account(own)
+        more = [key for key in self._theirs if key not in ours]
+        self._takes_more = next((one.reference for one in own if one.block is not None), None)
+        self._more = tuple(_nameless(fund) for key in more for fund in self._theirs[key])
+        self._first = dict[str, str]()  # in which own message a fund stands
+        for message in own:
+            for fund in message.funds:
+                self._first.setdefault(account_key(fund.account), message.reference)
+        self.beside: tuple[Group, ...] = ()
+        if self._more and own and self._takes_more is None:
+            new = {"reference": UNNAMED, "replaces": None, "terms": self._terms or own[-1].terms}
+            self.beside = tuple((own[-1].model_copy(update={**new, "funds": (one,)}),) for one in self._more)
+
+    def changes(self, message: Message) -> bool:
+        """Return whether a message needs replacing."""
+        return self._taken(message) != message
+
+    def instead(self, message: Message) -> Message:
+        """Return a message's replacement, or its cancellation if no fund is left."""
+        taken = self._taken(message)
+        if isinstance(taken, Calculated) and not taken.funds:
+            return Cancellation(
+                reference=UNNAMED,
+                broker=message.broker,
+                investor=message.investor,
+                cancels=message.reference,
+            )
+        return taken.model_copy(update={"reference": UNNAMED, "replaces": message.reference})
+
+    def _taken(self, message: Message) -> Message:
+        if not isinstance(message, Stating):
+            return message
+        changes: dict[str, object] = {}
+        if self._terms is not None:
+            changes["terms"] = _terms(message.terms, self._terms)
+        if self._block is not None and message.block is not None:
+            changes["block"] = _block(message.block, self._block)
+        if isinstance(message, Calculated):
+            changes["funds"] = tuple(self._funds(message))
+        elif isinstance(message, AllocationInstruction):
+            changes["allocations"] = tuple(self._allocations(message))
+        return message.model_copy(update=changes)
+
+    def _funds(self, message: Calculated) -> Iterator[FundFigures]:
+        """Yield the counterparty's figures with the party's own accounts, references and settlement."""
+        told = set[str]()
+        for fund in message.funds:
+            key = account_key(fund.account)
+            if key in self._matched:
+                yield fund
+            elif key not in told and self._first[key] == message.reference:
+                told.add(key)
+                own = {"account": fund.account, "settlement": fund.settlement}
+                for number, part in enumerate(self._theirs.get(key, ())):
+                    yield part.model_copy(update={**own, "reference": None if number else fund.reference})
+        if message.reference == self._takes_more:
+            yield from self._more
+
+    def _allocations(self, message: AllocationInstruction) -> Iterator[Allocation]:
+        told = set[str]()
+        for part in message.allocations:
+            key = account_key(part.account)
+            if key in self._matched or not self._theirs:
+                yield part
+            elif key not in told:
+                told.add(key)
+                for number, fund in enumerate(self._theirs.get(key, ())):
+                    yield _allocated(part, fund, is_first=not number)
+        for key, funds in self._theirs.items():
+            if key not in told:
+                yield from (Allocation(account=fund.account, quantity=fund.quantity) for fund in funds)
+
+
+def _allocated(part: Allocation, fund: FundFigures, *, is_first: bool) -> Allocation:
+    changes: dict[str, object] = {"quantity": fund.quantity}
+    if part.price is not None:
+        changes["price"] = fund.price
+    if not is_first:
+        changes["reference"] = None
+    return part.model_copy(update=changes)
+
+
+def _nameless(fund: FundFigures) -> FundFigures:
+    """Strip the counterparty's own reference and settlement details."""
+    return fund.model_copy(update={"reference": None, "settlement": None})
+
+
+def _terms(own: Terms, theirs: Terms) -> Terms:
+    """The other side's terms, as far as both give them."""
+    changes: dict[str, object] = {
+        "side": theirs.side,
+        "trade_date": theirs.trade_date,
+        "settlement_date": theirs.settlement_date,
+    }
+    one, other = own.instrument, theirs.instrument
+    is_same = one.isin == other.isin if one.isin and other.isin else one.japan_code == other.japan_code
+    if not is_same:
+        changes["instrument"] = other
+    for name in ("venue", "order_format"):
+        if getattr(own, name) is not None and getattr(theirs, name) is not None:
+            changes[name] = getattr(theirs, name)
+    return own.model_copy(update=changes)
+
+
+def _block(own: BlockFigures, theirs: BlockFigures) -> BlockFigures:
+    """The other side's block; a gross amount where one's own had one and it is known."""
+    is_same = (own.quantity, own.price.value) == (theirs.quantity, theirs.price.value)
+    gross = None if own.gross is None else theirs.gross or (own.gross if is_same else None)
+    return own.model_copy(update={"quantity": theirs.quantity, "price": theirs.price, "gross": gross})

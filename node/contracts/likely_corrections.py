@@ -1,0 +1,78 @@
+"""Find a sender's earlier trades for the same order, which a new trade may be meant to correct.
+
+After match agreed, a sender may send a corrected allocation as a new one, which then never finds a
+counterpart. Before the counterparty has sent anything, both versions wait and would fit equally well. The
+findings are only advice: the sender decides.
+"""
+
+from collections.abc import Iterator
+from itertools import islice
+
+from canonical.contracts.facade import (
+    Book,
+    Figures,
+    Half,
+    Index,
+    Standing,
+    block_of,
+    card_in,
+    half_key,
+    half_of,
+    link_keys,
+    links_of,
+    same_deal,
+)
+from canonical.contracts.state import Working
+from canonical.identifiers import LinkKind, Reference
+
+LOOKED_AT_MAX = 50  # an order may be done in many parts
+_ORDERS = (LinkKind.CLIENT_ORDER.value, LinkKind.BROKER_ORDER.value)
+
+
+def agreed_before(working: Working, half: Half) -> tuple[Reference, ...]:
+    """Return the references of the sender's agreed trade with the same order and block, if any.
+
+    A trade with identical fund figures does not count: an order may be executed in equal parts.
+    """
+    return _said_before(working, half, (Standing.AGREED,))
+
+
+def find_unpaired_duplicates(working: Working, half: Half) -> tuple[Reference, ...]:
+    """Return the references of the sender's unpaired trade with the same order, block and a fund.
+
+    A shared fund is required because some senders allocate an order with one message per fund.
+    """
+    return _said_before(working, half, (Standing.ALONE, Standing.UNCLEAR), same_fund=True)
+
+
+def _said_before(
+    working: Working, half: Half, standings: tuple[Standing, ...], *, same_fund: bool = False
+) -> tuple[Reference, ...]:
+    block = block_of(half)
+    if half.other is not None or block is None:
+        return ()
+    for other in _of_order(working, half, standings):
+        is_alike = other.opened < half.opened and same_deal(half, other) and block_of(other) == block
+        if not is_alike:
+            continue
+        ours, theirs = _figures(working, half), _figures(working, other)
+        if ours != theirs and not (same_fund and dict(ours).keys().isdisjoint(dict(theirs))):
+            return tuple(dict.fromkeys(statement.source.reference for statement in other.statements))
+    return ()
+
+
+def _figures(working: Working, half: Half) -> frozenset[tuple[str, Figures]]:
+    stated = Book(working).stated(half)
+    return frozenset((line.account, line.figures) for each in stated for line in each.lines)
+
+
+def _of_order(working: Working, half: Half, standings: tuple[Standing, ...]) -> Iterator[Half]:
+    """The halves of its side about the same order that stand so. Other parts of it are read as well."""
+    links = [link for link in links_of(half) if link.partition("/")[0] in _ORDERS]
+    lists = filter(None, (working.get(key, Index) for key in link_keys(half, links)))
+    cards = ((half_of(text), card_in(text)) for index in lists for text in index.cards)
+    wanted = {(half.role, standing) for standing in standings}
+    names = (name for name, card in cards if card is not None and (card.role, card.standing) in wanted)
+    for name in dict.fromkeys(islice(names, LOOKED_AT_MAX)):
+        if (found := working.get(half_key(name), Half)) is not None:
+            yield found

@@ -1,0 +1,178 @@
+"""Operators' commands to a running node: reload, redeliver, retry, dismiss, and session control.
+
+The CLI sends them with `send_command`, and `OperatorCommandHandler` carries them out in the node.
+"""
+
+import asyncio
+from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
+from datetime import UTC, datetime
+
+from pydantic import BaseModel, ConfigDict
+
+from adapters.errors import YakujoError
+from adapters.link import SessionCommandError, SessionLink
+from node.base.named_tasks import run_together
+from node.base.requests import queue_request, send_request, serve_requests
+from node.daemon.reload import OperatorResult, SettingsReloader
+from node.daemon.retries import FailedWorkRetrier
+from node.inbound.client_changes import ClientServices
+from node.inspection.heartbeat import OperatorAction
+from node.keys.keyring import KeyRing
+from node.replica.entry_applier import EntryHandlers
+from node.replica.replica import Replica
+from node.setup.data_folder import is_running
+from node.setup.settings import NodeSettings
+from node.store.archived_days import ArchivedDayError
+from node.store.delivery_table import queue_again
+from node.store.store import Store
+
+READ_AGAIN = "reload"
+WOULD_READ = "what a reload would do"
+DELIVER_AGAIN = "deliver again"
+RETRY = "retry"
+DISMISS = "dismiss"
+KEPT = 20
+
+
+class NodeNotRunningError(YakujoError):
+    """An operator's command cannot be carried out because no node is running."""
+
+
+class OperatorCommand(BaseModel):
+    """An operator's command to the node. word: a constant of this module, or a link's session command.
+
+    number: its argument, if any; for redelivery the start time, in microseconds since 1970.
+    """
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    word: str
+    client: str = ""
+    number: int = 0
+    reference: str = ""
+
+
+def send_command(settings: NodeSettings, order: OperatorCommand) -> OperatorResult:
+    """Send a command to the running node and return the result.
+
+    Raises NodeNotRunningError, NoResponseError.
+    """
+    if not is_running(settings.data_folder):
+        raise NodeNotRunningError(
+            f"no node runs on {settings.data_folder}: start it with `yakujo run`, which reads all files"
+        )
+    return OperatorResult.model_validate_json(
+        send_request(settings.data_folder, order.model_dump_json().encode())
+    )
+
+
+def build_command_handler(
+    settings: NodeSettings,
+    serving: ClientServices,
+    handlers: EntryHandlers,
+    ring: KeyRing,
+    changed: asyncio.Event,
+    taken_over: Callable[[NodeSettings], None],
+    *,
+    replica: Replica,
+) -> "OperatorCommandHandler":
+    """Build the node's command handler. changed: set on new deliveries. taken_over: see SettingsReloader."""
+    reloading = SettingsReloader(settings, serving, handlers.register, ring, taken_over)
+    retrying = FailedWorkRetrier(serving, handlers, replica, changed)
+    return OperatorCommandHandler(settings, reloading, serving, Redelivery(serving.store, changed), retrying)
+
+
+def request_reload(settings: NodeSettings) -> None:
+    """Ask the node to reload its settings without waiting for the result, as on SIGHUP."""
+    with suppress(FileNotFoundError):  # it has not even a data folder yet, and will read them
+        queue_request(settings.data_folder, OperatorCommand(word=READ_AGAIN).model_dump_json().encode())
+
+
+class OperatorCommandHandler:
+    """Carries out operators' commands in the node. last: the recent results, newest first."""
+
+    def __init__(
+        self,
+        settings: NodeSettings,
+        reloading: SettingsReloader,
+        serving: ClientServices,
+        redelivery: "Redelivery",
+        retrying: FailedWorkRetrier,
+    ) -> None:
+        self.last: deque[OperatorAction] = deque(maxlen=KEPT)
+        self._folder = settings.data_folder
+        self._reloading = reloading
+        self._serving = serving
+        self._redelivery = redelivery
+        self._retrying = retrying
+
+    async def run(self) -> None:
+        """Retry the work that was set aside, and handle commands until cancelled."""
+        await self._reloading.begin()
+        orders = serve_requests(self._folder, self._answer)
+        await run_together((("orders", orders), ("retries", self._retrying.run_once())))
+
+    async def _answer(self, question: bytes) -> bytes:
+        order = OperatorCommand.model_validate_json(question)
+        if order.word == WOULD_READ:
+            return (await self._reloading.preview()).model_dump_json().encode()
+        if order.word == READ_AGAIN:
+            outcome = await self._reloading.reload()
+        elif order.word == DELIVER_AGAIN:
+            outcome = await self._deliver_again(order)
+        elif order.word == RETRY:
+            outcome = await self._retrying.retry_all()
+        elif order.word == DISMISS:
+            outcome = await self._retrying.dismiss(order.reference)
+        else:
+            outcome = await self._order(order)
+        for text in (*outcome.done, *(f"not done, {text}" for text in outcome.refused)):
+            self.last.appendleft(OperatorAction(at=datetime.now(UTC), text=text))
+        return outcome.model_dump_json().encode()
+
+    async def _deliver_again(self, order: OperatorCommand) -> OperatorResult:
+        about = f"client {order.client}"
+        if order.client not in self._serving.clients:
+            names = ", ".join(sorted(self._serving.clients))
+            return OperatorResult(refused=(f"{about}: this node serves {names}",))
+        link = self._serving.clients[order.client].settings.link
+        try:
+            count = await self._redelivery.queue(order, as_new=link.delivers_once)
+        except ArchivedDayError as error:
+            return OperatorResult(refused=(f"{about}: {error}",))
+        if not count:
+            return OperatorResult(refused=(f"{about}: nothing went out that fits",))
+        what = "1 answer goes" if count == 1 else f"{count} answers go"
+        return OperatorResult(done=(f"{about}: {what} out again",))
+
+    async def _order(self, order: OperatorCommand) -> OperatorResult:
+        found = [link for link in self._serving.links.values() if isinstance(link, SessionLink)]
+        link = next((link for link in found if order.client in {s.client for s in link.status()}), None)
+        about = f"client {order.client}"
+        if link is None:
+            return OperatorResult(
+                refused=(f"{about} has no session at this node: `yakujo status` lists them",)
+            )
+        try:
+            return OperatorResult(
+                done=(f"{about}: {await link.order(order.client, order.word, order.number)}",)
+            )
+        except SessionCommandError as error:
+            return OperatorResult(refused=(f"{about}: {error}",))
+
+
+class Redelivery:
+    """Queues past deliveries to be sent to a client again."""
+
+    def __init__(self, store: Store, changed: asyncio.Event) -> None:
+        self._store = store
+        self._changed = changed
+
+    async def queue(self, order: OperatorCommand, *, as_new: bool) -> int:
+        """Requeue the deliveries that a command selects, and count them. as_new: see queue_again."""
+        which = order.client, order.number, order.reference
+        count = await self._store.write(lambda connection: queue_again(connection, *which, as_new=as_new))
+        self._changed.set()
+        return count

@@ -1,0 +1,240 @@
+"""A node's periodic tasks: sign checkpoints, announce day keys, release overdue results, send reminders.
+
+Nothing here interprets the ledger; it only decides when this node publishes.
+"""
+
+import asyncio
+import datetime
+import sqlite3
+import time
+from collections.abc import Awaitable, Callable, Coroutine
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import structlog
+
+from node.contracts.deferral import list_deferred_shreds
+from node.keys.keyring import KeyRing
+from node.ledger.entry import ActEntry, DayKeysEntry
+from node.network.act import InstalledContracts, encode_act
+from node.network.network_file import delegation_id
+from node.publishing.outbox import is_queued, queue_public
+from node.register.ledger_time import MicrosecondClock, machine_clock
+from node.replica.entry_applier import EntryHandlers
+from node.replica.reminders import DeadlineMonitor
+from node.settlement.silent_custodians import raise_silence_alarms
+from node.sheets.storage import delete_expired_uploads, delete_uploads
+from node.store.archive_table import count_entries
+from node.store.decided_table import awaiting_counterparty
+from node.store.store import Job, Result, Store
+
+AGAIN = 0.1  # share of the usual interval while reminders are being sent
+ANNOUNCED_DAYS_MIN, ANNOUNCED_DAYS = 5, 10  # a node that is away over a long weekend misses none
+
+log = structlog.get_logger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class TaskIntervals:
+    """The intervals of periodic tasks, in seconds. clock: monotonic, for waits. now: the wall clock.
+
+    stagger: the delay between members, so that one signs first and the others sign the same size. away: how
+    long the ledger may be silent at start before clients are served without it; an election takes less.
+    """
+
+    look: float = 1.0
+    stagger: float = 0.2
+    announce: float = 10.0
+    watch: float = 30.0
+    away: float = 10.0
+    clock: Callable[[], float] = time.monotonic
+    now: MicrosecondClock = machine_clock
+
+
+class PeriodicTasks:
+    """Runs a node's periodic tasks, most of them only once it has caught up with the ledger.
+
+    today: returns the business day. queued: set when there is something to publish. forget: purges a
+    destroyed day from files outside the store. supervise: runs a named task and restarts it after a bug.
+    """
+
+    def __init__(
+        self,
+        sp: str,
+        handlers: EntryHandlers,
+        ring: KeyRing,
+        store: Store,
+        *,
+        data_folder: Path,
+        today: Callable[[], datetime.date],
+        queued: asyncio.Event,
+        caught_up: asyncio.Event,
+        pace: TaskIntervals | None = None,
+        forget: Callable[[], None] = lambda: None,
+        supervise: Callable[[str, Callable[[], Awaitable[None]]], Coroutine[Any, Any, None]],
+    ) -> None:
+        self._sp = sp
+        self._handlers = handlers
+        self._ring = ring
+        self._store = store
+        self._data_folder = data_folder
+        self._today = today
+        self._queued = queued
+        self._caught_up = caught_up
+        self._pace = pace or TaskIntervals()
+        self._forget = forget
+        self._supervise = supervise
+        self._reminders = DeadlineMonitor(sp, handlers, self._pace.now)
+        self._waiting_since: dict[int, float] = {}
+        self._announced_until: dict[bytes, datetime.date] = {}
+        self._said_installed: tuple[str, ...] | None = None
+
+    async def run(self) -> None:
+        """Run all periodic tasks until cancelled."""
+        async with asyncio.TaskGroup() as group:
+            group.create_task(self._supervise("uploads", self._expire_uploads), name="uploads")
+            await self._caught_up.wait()
+            group.create_task(self._sign_checkpoints(), name="checkpoints")
+            group.create_task(self._announce_keys(), name="keys of coming days")
+            group.create_task(self._announce_contracts(), name="installed contracts")
+            group.create_task(self._destroy_keys(), name="destroyed days")
+            for name, task in (
+                ("provisional results", self._end_waits),
+                ("deadlines", self._remind),
+                ("custodians", self._follow_custodians),
+            ):
+                group.create_task(self._supervise(name, task), name=name)
+
+    async def _expire_uploads(self) -> None:
+        """Delete old uploads, also while the ledger is away."""
+        while True:
+            await asyncio.to_thread(delete_expired_uploads, self._data_folder)
+            await asyncio.sleep(self._pace.watch)
+
+    async def _sign_checkpoints(self) -> None:
+        members = [member.sp for member in self._handlers.register.genesis.members]
+        rank = members.index(self._sp) if self._sp in members else len(members)
+        await asyncio.sleep(rank * self._pace.stagger)
+        while True:
+            await asyncio.sleep(self._pace.look)
+            await self._store.write(self._handlers.checkpoints.sign)
+            self._queued.set()
+
+    async def _announce_keys(self) -> None:
+        while True:
+            await self._store.write(partial(self._announce, today=self._today()))
+            self._queued.set()
+            await asyncio.sleep(self._pace.announce)
+
+    def _announce(self, connection: sqlite3.Connection, today: datetime.date) -> None:
+        """Queue the keys of the coming days for each institution whose announced ones run out."""
+        register = self._handlers.register
+        for lei in sorted(register.served_by(self._sp) & set(self._ring.keys.institutions)):
+            announced = register.announced_days(lei, self._sp)
+            days = [today + datetime.timedelta(days=number) for number in range(ANNOUNCED_DAYS)]
+            own = next(d for d in register.now.by_lei[lei].delegations if d.sp == self._sp)
+            called, needed = delegation_id(lei, own), days[:ANNOUNCED_DAYS_MIN]
+            is_under_way = self._announced_until.get(called, datetime.date.min) >= needed[-1]
+            if is_under_way or all(day in announced for day in needed):
+                continue
+            tree = self._ring.keys.institutions[lei].days
+            keys = tuple(tree.key(day).public_bytes for day in days if day in tree)
+            if len(keys) == len(days):  # what lies ahead is never destroyed; a set of keys may have no tree
+                queue_public(connection, DayKeysEntry(called, days[0], keys))
+                self._announced_until[called] = days[-1]
+
+    async def _announce_contracts(self) -> None:
+        while True:
+            await self._store.write(self._queue_installed)
+            self._queued.set()
+            await asyncio.sleep(self._pace.announce)
+
+    def _queue_installed(self, connection: sqlite3.Connection) -> None:
+        """Queue the ids of this node's matching versions, unless they are already announced."""
+        ids, register = self._handlers.deferral.versions.ids, self._handlers.register
+        if ids in (register.installed.get(self._sp), self._said_installed) or not register.is_member(
+            self._sp
+        ):
+            return
+        entry = ActEntry(encode_act(InstalledContracts(contracts=ids)))
+        if not is_queued(connection, entry):
+            queue_public(connection, entry)
+        self._said_installed = ids
+
+    async def _destroy_keys(self) -> None:
+        """Destroy the day keys that institutions have ordered destroyed, after the act is committed.
+
+        Each round checks all orders again, so that a crash leaves no key behind.
+        """
+        while True:
+            for lei, days in tuple(
+                self._handlers.register.shredded.items()
+            ):  # the writer's thread adds to it
+                for day in days:
+                    if self._ring.has_day(lei, day):
+                        await self._destroy(lei, day)
+            await asyncio.sleep(self._pace.look)
+
+    async def _destroy(self, lei: str, day: datetime.date) -> None:
+        """Destroy a day's key, once the store's WAL no longer holds the purged data."""
+        if (lei, day) in await self._store.write(list_deferred_shreds):  # deferred entries still need the key
+            return
+        if await self._store.truncate_wal():  # else at the next turn: somebody reads an older state
+            await asyncio.to_thread(self._forget)
+            await asyncio.to_thread(delete_uploads, self._data_folder, lei)
+            await asyncio.to_thread(self._ring.destroy_day, lei, day)
+            log.info("the key of a day is destroyed", day=day.isoformat())
+
+    async def _end_waits(self) -> None:
+        while True:
+            await asyncio.sleep(self._pace.look)
+            await self._write(self._release_overdue)
+
+    async def _remind(self) -> None:
+        """Send reminders of open trades after a deadline, and poll faster while any remain."""
+        while True:
+            has_said = await self._write(self._reminders.poll)
+            await asyncio.sleep(self._pace.look * (AGAIN if has_said else 1))
+
+    async def _follow_custodians(self) -> None:
+        while True:
+            await self._write(self._look_after_custodians)
+            await asyncio.sleep(self._pace.look)
+
+    def _look_after_custodians(self, connection: sqlite3.Connection) -> None:
+        self._handlers.instructing.announce_start(connection, self._sp, count_entries(connection))
+        self._handlers.instructing.retry_held(connection, self._sp)
+        raise_silence_alarms(connection, self._pace.now())
+
+    async def _write(self, job: Job[Result]) -> Result:
+        """Run a store job, and wake the publisher and deliveries if it wrote anything."""
+        result, has_written = await self._store.write(partial(_noticed, job=job))
+        if has_written:
+            self._queued.set()
+        return result
+
+    def _release_overdue(self, connection: sqlite3.Connection) -> None:
+        """Release provisionally what has waited as long as its relationship's rules allow.
+
+        The wait counts from when this process first saw it, so that a clock that jumps ends none too early.
+        """
+        now = self._pace.clock()
+        waiting = awaiting_counterparty(connection, self._sp)
+        self._waiting_since = {position: self._waiting_since.get(position, now) for position, _ in waiting}
+        for position, key_id in waiting:
+            secret = self._handlers.secrets.by_id(key_id)
+            if secret is None or self._handlers.register.agreed.missing(secret.broker, secret.investor):
+                continue
+            rules = self._handlers.register.rules_for(secret.broker, secret.investor, secret.day, position)
+            wait = rules.provisional_after_seconds
+            if wait is not None and now - self._waiting_since[position] >= wait:
+                self._handlers.results.release_provisionally(connection, position)
+
+
+def _noticed(connection: sqlite3.Connection, job: Job[Result]) -> tuple[Result, bool]:
+    """What a job returns, and whether it has written anything."""
+    before = connection.total_changes
+    result = job(connection)
+    return result, connection.total_changes > before

@@ -1,0 +1,265 @@
+"""Reload the settings files while the node runs: all of them, or none if one has an error.
+
+The exception is a user whose file is gone, who is signed out despite errors elsewhere. The files are the only
+state: a node that stops in the middle of a reload reads them at its next start.
+"""
+
+import asyncio
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import structlog
+
+from adapters.errors import YakujoError
+from node.base.output_model import OutputModel
+from node.clients.canonical_client import build_client
+from node.clients.client import Client, clear_mapping_cache
+from node.clients.exposed_clients import load_exposed_clients
+from node.clients.settings_files import LoadedSettings, digest_settings_files
+from node.daemon.ports import ListeningPort
+from node.daemon.preflight import find_folder_problems
+from node.daemon.settings_diff import (
+    SettingsChange,
+    diff_clients,
+    diff_files,
+    diff_keys,
+    diff_mappings,
+    diff_node_settings,
+    diff_users,
+    merge_reloadable,
+)
+from node.inbound.client_changes import Clients, ClientServices
+from node.keys.keyring import KeyRing
+from node.people.checks import find_page_problems
+from node.people.files import FOLDER, load_user_settings
+from node.people.roster import Entries, build_roster
+from node.people.sessions import PageSessions
+from node.register.state import NetworkState
+from node.setup.settings import (
+    ClientSettings,
+    NodeSettings,
+    SettingsError,
+    load_client_settings,
+    load_settings,
+)
+from node.setup.toml_folder import find_listing_error
+from node.setup.user_files import read_user_files
+from node.store import delivery_table
+
+log = structlog.get_logger(__name__)
+
+
+class OperatorResult(OutputModel):
+    """The result of an operator's command, in sentences. changes: a reload's changes, for programs."""
+
+    done: tuple[str, ...] = ()
+    refused: tuple[str, ...] = ()
+    changes: tuple[SettingsChange, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class _LoadedFiles:
+    """The parsed settings files. settings: None if unreadable. files: the digest of each."""
+
+    settings: NodeSettings | None
+    clients: Clients
+    files: dict[str, str]
+    people: Entries = field(default_factory=dict)
+    mistakes: list[str] = field(default_factory=list)
+
+
+class SettingsReloader:
+    """Validates changed settings files and applies them to the running node.
+
+    settings: those at start. register: the network state. taken_over: called with the new settings.
+    """
+
+    def __init__(
+        self,
+        settings: NodeSettings,
+        serving: ClientServices,
+        register: NetworkState,
+        ring: KeyRing,
+        taken_over: Callable[[NodeSettings], None],
+    ) -> None:
+        self._settings = settings
+        self._serving = serving
+        self._register = register
+        self._ring = ring
+        self._taken_over = taken_over
+        self._sign_ins = PageSessions(settings.data_folder)
+        self._files: dict[str, str] = {}
+        self._turn = asyncio.Lock()
+
+    async def begin(self) -> None:
+        """Record which files are in effect: those unchanged since the node read them."""
+        if self._settings.file is not None:
+            await asyncio.to_thread(self._begin)
+
+    def _begin(self) -> None:
+        settings, files = self._settings, digest_settings_files(self._settings)
+        assert settings.file is not None
+        is_known = False
+        with suppress(SettingsError):
+            is_known = load_settings(settings.file) == settings
+        if not is_known:  # somebody has changed them since the node has read them
+            own = set(map(str, (settings.file, *settings.client_files, *settings.user_files)))
+            files = {file: digest for file, digest in files.items() if file not in own}
+        if settings.page is not None:
+            self._sign_ins.update_roster(build_roster(settings, self._register.now)[0])
+            if not find_listing_error(settings.file.parent / FOLDER):
+                self._sign_ins.remove_except({file.stem for file in settings.user_files})
+        self._files = files
+        LoadedSettings(files=files).write(settings.data_folder)
+
+    async def preview(self) -> OperatorResult:
+        """Return what a reload would do, without applying it."""
+        async with self._turn:
+            read, changes = await self._compared()
+            await self._serving.abort_change()
+            return _outcome(read, changes)
+
+    async def reload(self) -> OperatorResult:
+        """Apply the settings files. Concurrent reloads run one after another."""
+        async with self._turn:
+            read, changes = await self._compared()
+            if read.settings is None or read.mistakes:
+                await self._serving.abort_change()
+                await self._remove_people({one.name for one in changes})
+            else:
+                await self._serving.commit_change(read.clients, self._leaving(read))
+                if read.settings.page is not None:
+                    await asyncio.to_thread(self._sign_ins.update_roster, read.people)
+                    await asyncio.to_thread(self._sign_ins.remove_except, read.people)
+                self._settings = merge_reloadable(self._settings, read.settings)
+                self._taken_over(self._serving.with_current_clients(self._settings))
+                self._files = read.files
+                later = tuple(one.text for one in changes if one.needs_restart)
+                known = LoadedSettings(files=read.files, needs_restart=later)
+                await asyncio.to_thread(known.write, self._settings.data_folder)
+            outcome = _outcome(read, changes)
+            log.info("settings read again", done=outcome.done, refused=outcome.refused)
+            return outcome
+
+    async def _remove_people(self, removed: set[str]) -> None:
+        """Remove people, also from the settings with which the page's process would be restarted."""
+        if removed:
+            files = {
+                file: text for file, text in self._settings.user_files.items() if file.stem not in removed
+            }
+            self._settings = self._settings.with_users(files)
+            self._taken_over(self._serving.with_current_clients(self._settings))
+            await asyncio.to_thread(self._sign_ins.remove_except, {file.stem for file in files})
+
+    def _removed_people(self) -> list[SettingsChange]:
+        """List the people whose files are gone; nobody where the folder cannot be read."""
+        assert self._settings.file is not None
+        if self._settings.page is None or find_listing_error(self._settings.file.parent / FOLDER):
+            return []
+        names, before = (
+            {file.stem for file in read_user_files(self._settings.file)},
+            self._sign_ins.roster.entries,
+        )
+        return list(diff_users(before, {name: before[name] for name in before.keys() & names}))
+
+    async def _compared(self) -> tuple[_LoadedFiles, list[SettingsChange]]:
+        """Load and validate the files, and compare them with the settings in effect."""
+        if self._settings.file is None:
+            return _LoadedFiles(self._settings, dict(self._serving.clients), {}), []
+        read = await asyncio.to_thread(self._read)
+        before = self._serving.clients
+        exposed = self._serving.store.read(load_exposed_clients)
+        faults = {name: exposed.fault(client.settings) for name, client in read.clients.items()}
+        read.mistakes.extend(f"client {name}: {fault}" for name, fault in faults.items() if fault)
+        read.mistakes.extend(await self._serving.prepare(read.clients))
+        if read.settings is None or read.mistakes:
+            return read, await asyncio.to_thread(self._removed_people)
+        waiting = self._serving.store.read(delivery_table.count_waiting)
+        changed = {file for file, digest in read.files.items() if self._files.get(file, digest) != digest}
+        return read, [
+            *diff_clients(before, read.clients, waiting),
+            *diff_users(self._sign_ins.roster.entries if read.settings.page else {}, read.people),
+            *diff_mappings(before, read.clients),
+            *diff_files(read.settings, changed),
+            *diff_keys(read.clients, self._ring.keys.institutions),
+            *diff_node_settings(self._settings, read.settings),
+        ]
+
+    def _read(self) -> _LoadedFiles:
+        """Load all files, collecting every error."""
+        assert self._settings.file is not None
+        clear_mapping_cache()
+        mistakes, settings = list[str](), None
+        try:
+            settings = load_settings(self._settings.file)
+        except SettingsError as error:
+            mistakes += str(error).splitlines()
+        files = digest_settings_files(settings) if settings else {}
+        provider_bic = (settings or self._settings).provider_bic
+        clients: Clients = {}
+        for one in settings.clients if settings else self._readable():
+            try:
+                clients[one.name] = client = build_client(one, self._register.now, provider_bic)
+                mistakes += self._surroundings(client)
+            except (YakujoError, OSError) as error:  # OSError: a folder that this user may not look into
+                mistakes += str(error).splitlines()
+        people, faults = self._people(settings)
+        return _LoadedFiles(settings, clients, files, people, list(dict.fromkeys([*mistakes, *faults])))
+
+    def _people(self, settings: NodeSettings | None) -> tuple[Entries, list[str]]:
+        """Return the roster and its errors. settings: None if other files are invalid."""
+        if settings is None:
+            now = self._settings.with_users(read_user_files(self._settings.file or Path()))
+            return {}, load_user_settings(now)[1] if now.page else []
+        if settings.page is None:
+            return {}, []
+        people, faults = build_roster(settings, self._register.now)
+        faults += settings.page.check_approvals(self._register.now.by_lei)
+        return people, [*find_page_problems(settings.page), *faults]
+
+    def _readable(self) -> Iterator[ClientSettings]:
+        """Yield the clients whose files are valid, when others are not."""
+        for file in self._settings.client_files:
+            with suppress(SettingsError):
+                yield load_client_settings(file)
+
+    def _surroundings(self, client: Client) -> Iterator[str]:
+        """Yield the folder and port problems of a client that is new or has a new link."""
+        link, served = client.settings.link, list(self._serving.clients.values())
+        if any(one.name == client.name and one.settings.link == link for one in served):
+            return
+        for fault in find_folder_problems(link):
+            yield f"client {client.name}: {fault}"
+        if link.waits_for_port and link.listen_address not in {
+            None,
+            *(one.settings.link.listen_address for one in served),
+        }:
+            host, port = link.listen_address or ("", 0)
+            if why := ListeningPort(host, port, "port under [link]").why_taken():
+                yield f"client {client.name}: {why}"
+
+    def _leaving(self, read: _LoadedFiles) -> set[str]:
+        """Return the clients whose link must stop or restart after the reload."""
+        return {
+            name
+            for name, client in self._serving.clients.items()
+            if name not in read.clients
+            or _way_in(client) != _way_in(read.clients[name])
+            or any(
+                self._files.get(str(file)) != read.files.get(str(file))
+                for file in client.settings.link.startup_files
+            )
+        }
+
+
+def _way_in(client: Client) -> tuple[object, ...]:
+    settings = client.settings
+    return settings.link, settings.format, settings.institution
+
+
+def _outcome(read: _LoadedFiles, changes: list[SettingsChange]) -> OperatorResult:
+    return OperatorResult(
+        done=tuple(one.text for one in changes), refused=tuple(read.mistakes), changes=tuple(changes)
+    )

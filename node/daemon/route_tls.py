@@ -1,0 +1,178 @@
+"""Maintain TLS on the routes: the connections between this node's nats-server and the other members'.
+
+The server loads new certificate files without dropping connections, so a network can be switched to TLS while
+it runs: open routes stay unencrypted, and new ones are encrypted.
+"""
+
+import asyncio
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager, suppress
+from datetime import UTC, datetime
+from functools import partial
+
+import structlog
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+
+from adapters.messages import CodedText
+from node.guard.server_snapshot import missing_members
+from node.keys.node_keys import parse_signing_key
+from node.nats.config import settings_problems
+from node.nats.monitoring import fetch_monitoring
+from node.nats.route_certificates import RouteCertificates
+from node.nats.route_errors import find_route_errors
+from node.nats.server import EmbeddedServer, ServerSettingsError
+from node.network.act import AdmitMember
+from node.network.network_file import Network
+from node.register.state import NetworkState
+from node.setup.settings import EmbeddedLedger, NodeSettings
+from node.store.alarms import sync_alarms
+from node.store.store import Store
+
+LOOK_SECONDS = 5.0
+ALONE_SECONDS = 15.0  # founders start their nodes one after another
+_ABOUT = "routes"
+
+log = structlog.get_logger(__name__)
+
+
+class RouteTlsManager:
+    """Maintains one nats-server's route certificates. own: the member's signing keys, newest last."""
+
+    def __init__(
+        self,
+        settings: NodeSettings,
+        network: Network,
+        server: EmbeddedServer,
+        own: Sequence[Ed25519PrivateKey],
+    ) -> None:
+        self._settings = settings
+        self._network = network
+        self._server = server
+        self._files = RouteCertificates(server.settings, own)
+        self._encrypted = uses_route_tls(settings, network)
+        self._switched: datetime | None = None
+        self._members: frozenset[str] = frozenset()
+        self._names: tuple[str, ...] = ()
+        self._is_member = True
+        self._is_joining = False
+        self._is_read = True
+
+    def prepare(self, register: NetworkState, *, is_new: bool) -> None:
+        """Write the TLS files that the server needs to start. is_new: no block has been read yet."""
+        self._members = trusted_route_keys(register)
+        self._names = tuple(member.sp for member in register.now.members)
+        self._is_member = register.is_member(self._settings.sp)
+        self._is_joining = is_new or not self._is_member
+        for problem in settings_problems(self._server.settings):
+            raise ServerSettingsError(problem)
+        self._write()
+
+    async def run(self, register: NetworkState, store: Store, caught_up: asyncio.Event) -> None:
+        """After catching up, renew certificates and trust new members, until cancelled."""
+        await caught_up.wait()
+        while True:
+            members = await store.write(lambda _: trusted_route_keys(register))
+            found = await self._follow(members)
+            await store.write(partial(sync_alarms, about=_ABOUT, found=found))
+            await asyncio.sleep(LOOK_SECONDS)
+
+    async def explain_isolation(self) -> str:
+        """Describe why the server may not reach the others at start; empty if nothing is known."""
+        return "".join(f". {text}" for text in (await self._alone()).values())
+
+    @asynccontextmanager
+    async def alarm_while_isolated(self, store: Store) -> AsyncIterator[None]:
+        """Within this context, raise alarms that say why the server cannot reach the others."""
+        telling = asyncio.create_task(self._tell_alone(store), name="alone")
+        try:
+            yield
+        finally:
+            telling.cancel()
+            with suppress(asyncio.CancelledError):
+                await telling
+        await store.write(partial(sync_alarms, about=_ABOUT, found={}))
+
+    async def _tell_alone(self, store: Store) -> None:
+        while True:
+            await asyncio.sleep(ALONE_SECONDS)
+            await store.write(partial(sync_alarms, about=_ABOUT, found=await self._alone()))
+
+    async def _alone(self) -> dict[str, CodedText]:
+        """Return the possible reasons why the server is isolated, by alarm key."""
+        found = {f"{_ABOUT}/{address}": text for address, text in (await self._troubles()).items()}
+        if self._encrypted and not self._is_member:
+            found[_ABOUT] = CodedText("alarm_not_admitted")
+        missing = await missing_members(self._server.monitoring, self._names, self._settings.sp)
+        if missing and not found:
+            found[_ABOUT] = CodedText("alarm_members_unreachable", members=", ".join(missing))
+        return found
+
+    async def _troubles(self) -> dict[str, CodedText]:
+        """Why this server cannot connect to others, by their addresses."""
+        found = await asyncio.to_thread(find_route_errors, self._server.settings)
+        return {
+            address: CodedText("alarm_route_down", address=address, reason=why)
+            for address, why in found.items()
+        }
+
+    def apply_settings(self, settings: NodeSettings) -> None:
+        """Use these settings from now on. `run` applies them within LOOK_SECONDS."""
+        self._settings = settings
+
+    async def _follow(self, members: frozenset[str]) -> dict[str, CodedText]:
+        """Update the server's TLS files, and return the alarms by key."""
+        wanted = uses_route_tls(self._settings, self._network)
+        changed = self._is_joining or members != self._members
+        self._members, self._is_joining = members, False
+        try:
+            if wanted != self._encrypted:
+                self._encrypted, self._switched = wanted, datetime.now(UTC) if wanted else None
+                await self._renew()
+                log.info("new connections to other nats-servers", encrypted=wanted)
+            elif wanted and (changed or self._files.renewal_is_due()):
+                await self._renew()
+            elif not self._is_read:
+                self._is_read = self._server.reload()
+        except OSError as error:
+            self._is_joining = True  # so that it is tried again
+            return {_ABOUT: CodedText("alarm_route_renewal", reason=error.strerror)}
+        found = {f"{_ABOUT}/{address}": text for address, text in (await self._troubles()).items()}
+        if clear := await self._in_clear():
+            found[_ABOUT] = CodedText("alarm_routes_unencrypted", members=", ".join(clear))
+        return found
+
+    async def _renew(self) -> None:
+        await asyncio.to_thread(self._write)
+        self._is_read = self._server.reload()
+
+    def _write(self) -> None:
+        if self._encrypted:
+            keys = [parse_signing_key(key) for key in sorted(self._members)]
+            self._files.write(keys, joining=self._is_joining)
+        else:
+            self._files.remove()
+
+    async def _in_clear(self) -> list[str]:
+        """The members with whom a connection is open that was made before the switch."""
+        if self._switched is None:
+            return []
+        try:
+            routes = (await fetch_monitoring(self._server.monitoring, "/routez")).get("routes") or ()
+        except (OSError, ValueError):
+            return []  # the watchdog reports a server that does not answer
+        before = [r for r in routes if datetime.fromisoformat(str(r.get("start"))) < self._switched]
+        return sorted({str(route.get("remote_name")) for route in before})
+
+
+def uses_route_tls(settings: NodeSettings, network: Network) -> bool:
+    """Return whether routes should use TLS, by the node's settings or else the network file."""
+    chosen = settings.ledger
+    if not isinstance(chosen, EmbeddedLedger) or not chosen.routes:
+        return False
+    return network.route_tls if chosen.route_tls is None else chosen.route_tls
+
+
+def trusted_route_keys(register: NetworkState) -> frozenset[str]:
+    """Return the signing keys whose servers may connect: members, and candidates with a vote to admit."""
+    asked = [act.member for act, _ in register.pending.values() if isinstance(act, AdmitMember)]
+    return frozenset(member.signing_key for member in (*register.now.members, *asked))

@@ -1,0 +1,99 @@
+"""The inputs for classifying a break: the facts about an open trade, and who is viewing it."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import date, datetime
+from enum import Enum, auto
+
+from canonical.diagnosis.cause import Diagnosis
+from canonical.message import Role
+from canonical.problems import Problem
+from canonical.result import Awaited, ChangeState, Difference, FundState, Partner, TradeStatus
+from canonical.trade import Side
+
+OTHER = {Role.BROKER: Role.INVESTOR, Role.INVESTOR: Role.BROKER}
+
+
+class MissingInput(Enum):
+    """The input still missing from a trade that has no mismatch so far."""
+
+    SPLIT = auto()  # the investor's allocations
+    FIGURES = auto()  # the broker's figures of the funds
+    WORD = auto()  # the investor's figures, or its affirmation
+    OWN = auto()  # the investor's figures, which it must send before it sees the broker's
+
+
+class UnreleasedReason(Enum):
+    """The reason why a trade's last result has not been released to clients."""
+
+    WAITS = auto()  # the counterparty's node has not attested it yet
+    DISPUTED = auto()  # the nodes reached different results
+
+
+@dataclass(frozen=True, slots=True)
+class RejectionSummary:
+    """A rejected message of the viewer, with its problems. called: the sender's name for it."""
+
+    called: str
+    at: datetime
+    problems: tuple[Problem, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class OpenTrade:
+    """An open trade according to its released results. broker, investor: LEIs.
+
+    security: its display name. spoke: the sides that have sent something. block: the block's differences.
+    funds: the unmatched funds. over: the sides whose allocations exceed their block. held: set if a result
+    stays unreleased unusually long. refusal: the rejection of the viewer's last message. corrects: the
+    viewer's earlier open messages that this one probably corrects. repeats: agreed ones that it repeats.
+    """
+
+    id: str
+    broker: str
+    investor: str
+    side: Side
+    security: str
+    trade_date: date
+    settlement_date: date
+    since: datetime
+    status: TradeStatus
+    quantity: str | None = None
+    price: str | None = None
+    currency: str | None = None
+    spoke: frozenset[Role] = frozenset(Role)
+    references: Mapping[Role, tuple[str, ...]] = field(default_factory=dict)
+    block: tuple[Difference, ...] = ()
+    funds: tuple[FundState, ...] = ()
+    diagnosis: Diagnosis | None = None
+    unaffirmed: Diagnosis | None = None
+    change: ChangeState | None = None
+    awaits: Awaited | None = None
+    lacks: frozenset[MissingInput] = frozenset()
+    over: frozenset[Role] = frozenset()
+    partner: Partner | None = None
+    candidates: int = 0
+    held: UnreleasedReason | None = None
+    refusal: RejectionSummary | None = None
+    corrects: tuple[str, ...] = ()
+    repeats: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class BreakViewer:
+    """The side from which breaks are viewed. names: institution names by LEI.
+
+    corrects: the term for a correction in the viewer's own messages, such as 訂正; empty if there is none.
+    """
+
+    role: Role
+    names: Mapping[str, str]
+    corrects: str = ""
+
+    def counterparty(self, trade: OpenTrade) -> str:
+        """Return the LEI of the viewer's counterparty in a trade."""
+        return trade.investor if self.role is Role.BROKER else trade.broker
+
+    def name(self, lei: str) -> str:
+        """Return an institution's name, or its LEI if it is unknown."""
+        return self.names.get(lei, lei)

@@ -1,0 +1,65 @@
+"""A batch of matching outcomes, and the halves (sides of trades) that they affect."""
+
+import json
+import sqlite3
+from collections.abc import Iterable, Iterator, Sequence
+
+from pydantic_core import from_json
+
+from canonical.contracts.facade import messages_key, relationship
+
+Halves = dict[str, None]
+ResultKey = tuple[str, int]
+"""A trade, and the position of its last result."""
+
+_MESSAGES = "SELECT value FROM state WHERE key IN (SELECT value FROM json_each(?))"
+# within a text, quotes would be escaped
+_SOURCES, _NEXT_SOURCE, _SOURCES_END = '"sources":[{"', '},{"', '}],"'
+
+
+class OutcomeBatch:
+    """A batch of matching outcomes, each given as position, kind, trade id and JSON text."""
+
+    def __init__(self, outcomes: Iterable[tuple[int, str, str | None, str]]) -> None:
+        self.told = Halves()
+        self._receipts: list[str] = []
+        self._results: dict[ResultKey, str] = {}
+        for position, kind, trade, text in outcomes:
+            if trade is not None:
+                self.told[trade] = None
+                self._results[trade, position] = text
+            elif kind == "receipt":
+                self._receipts.append(text)
+
+    def find_accepted(self, store: sqlite3.Connection, known: set[str]) -> Halves:
+        """Return the ids of the halves that the batch's accepted messages belong to.
+
+        known: messages to skip, from `list_sources`, because their trades were read already.
+        """
+        unknown = (text for text in self._receipts if not known.issuperset(_sources(text)))
+        return dict.fromkeys(_halves_spoken_of(store, unknown))
+
+    def list_sources(self, agreed: Iterable[ResultKey]) -> set[str]:
+        """Return the source messages of the last results of agreed trades.
+
+        Earlier results are ignored, as they may involve a half that has since been unpaired.
+        """
+        return {source for one in agreed for source in _sources(self._results.get(one, ""))}
+
+
+def _sources(outcome: str) -> Sequence[str]:
+    """The messages that an outcome names first, each as it is written there: to read it all takes longer."""
+    _, found, after = outcome.partition(_SOURCES)
+    return after[: after.index(_SOURCES_END)].split(_NEXT_SOURCE) if found else ()
+
+
+def _halves_spoken_of(store: sqlite3.Connection, receipts: Iterable[str]) -> Iterator[str]:
+    keys = {
+        messages_key(
+            relationship(told["broker"], told["investor"]), source["author"], source["reference"]
+        ): None
+        for told in map(from_json, receipts)
+        for source in told["sources"]
+    }
+    for (value,) in store.execute(_MESSAGES, (json.dumps(list(keys)),)):
+        yield from (one["half"] for one in from_json(value)["messages"])

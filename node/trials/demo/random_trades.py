@@ -1,0 +1,42 @@
+"""Random trade figures from a seed, each trade distinct from all others of its asset manager."""
+
+from dataclasses import dataclass, field
+from decimal import Decimal
+from random import Random
+from typing import Final
+
+from node.trials.demo.figures import DemoFigures, compute_allocation
+from node.trials.demo.market import SECURITIES, DemoFirm
+
+FUNDS_MAX: Final = 20
+LOT: Final = 100
+LOTS_MAX: Final = 60
+
+
+@dataclass(slots=True)
+class DemoTradeGenerator:
+    """A source of random trades. No two of one manager share security, side and quantity."""
+
+    random: Random
+    _drawn: set[tuple[str, str, bool, int]] = field(default_factory=set)
+
+    def figures(self, manager: DemoFirm, *, order: str = "", funds_min: int = 1) -> DemoFigures:
+        """Draw the correct figures of a new trade. order: the order number that both sides know, if any."""
+        while True:
+            figures = self._figures(manager, order, funds_min)
+            key = (manager.letter, figures.security.isin, figures.buys, figures.quantity)
+            if key not in self._drawn:
+                # A quantity one lot larger stays free, for a side that will say so by mistake.
+                self._drawn |= {key, (*key[:3], figures.quantity + LOT)}
+                return figures
+
+    def _figures(self, manager: DemoFirm, order: str, funds_min: int) -> DemoFigures:
+        security = self.random.choice(SECURITIES)
+        buys = self.random.choice((True, False))
+        price = security.price + Decimal(self.random.randrange(10_000)).scaleb(-self.random.randint(1, 4))
+        funds = self.random.sample(manager.funds, self.random.randint(funds_min, FUNDS_MAX))
+        quantities = [LOT * self.random.randint(1, LOTS_MAX) for _ in funds]
+        shares = tuple(
+            compute_allocation(f, q, price, buys=buys) for f, q in zip(funds, quantities, strict=True)
+        )
+        return DemoFigures(buys, security, sum(quantities), price, shares, order)

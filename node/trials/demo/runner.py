@@ -1,0 +1,250 @@
+"""The running demo: starts providers and clients, plays the scenario, and stops everything.
+
+async with Demo(scenario, folder) as demo:
+    await demo.play()
+    await demo.settle()
+    demo.deviations()
+"""
+
+import asyncio
+from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
+from types import TracebackType
+from typing import Final, Self
+
+from node.trials.demo import csv_messages, fix_messages
+from node.trials.demo.answer_checker import AnswerChecker
+from node.trials.demo.answers import decode_fix
+from node.trials.demo.api_client import DemoApiClient
+from node.trials.demo.clients import AT_ONCE_MAX, DemoClient, DemoFixClient, DemoFolderClient
+from node.trials.demo.drop_copies import check_drop_copies, list_expected_copies
+from node.trials.demo.errors import DemoError
+from node.trials.demo.ledger_view import (
+    check_deliveries,
+    check_ledger_roots,
+    check_outcomes,
+    entries_applied,
+    is_idle,
+)
+from node.trials.demo.market import (
+    BROKER,
+    FIRMS,
+    MANAGER_A,
+    MANAGER_C,
+    MANAGER_D,
+    MANAGER_F,
+    MANAGER_G,
+    DemoFirm,
+)
+from node.trials.demo.mqtt_client import DemoMqttClient
+from node.trials.demo.mt_messages import build_affirmations
+from node.trials.demo.provider_setup import prepare_providers
+from node.trials.demo.providers import DemoProvider
+from node.trials.demo.scenario import DemoPayload, Scenario, ScenarioBlock
+
+READY_SECONDS_MAX: Final = 120.0
+STALL_SECONDS_MAX: Final = 45.0
+LOOK_SECONDS: Final = 0.25
+BLOCKS_PER_FILE: Final = 5
+
+
+class Demo:
+    """Three running providers and their simulated clients, for use with `async with`.
+
+    providers, clients: by name. verdict: checks the answers. sent, answers: counts so far. outstanding:
+    references that still await answers. prepared: creates the providers in a folder. listeners, guests: extra
+    third parties and asset managers to serve.
+    """
+
+    fix_client: type[DemoFixClient] = DemoFixClient
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        folder: Path,
+        prepared: Callable[[Path], tuple[DemoProvider, ...]] = prepare_providers,
+        listeners: tuple[DemoFirm, ...] = (),
+        guests: tuple[DemoFirm, ...] = (),
+    ) -> None:
+        self.scenario = scenario
+        self.folder = folder
+        self._prepared = prepared
+        self._firms = (*FIRMS, *guests, *listeners)
+        self._listeners = listeners
+        self.verdict = AnswerChecker({**scenario.expected, **list_expected_copies(scenario, listeners)})
+        self.providers: dict[str, DemoProvider] = {}
+        self.clients: dict[str, DemoClient] = {}
+        self.sent = 0
+        self.trades = len(scenario.blocks)
+        self.answers = 0
+        self.outstanding = len(self.verdict.expected)
+        self._affirms = {name: said for block in scenario.blocks for name, said in block.affirms.items()}
+        self._tasks: list[asyncio.Task[None]] = []
+
+    async def __aenter__(self) -> Self:
+        """Start the providers and clients. Raises DemoError if that fails."""
+        try:
+            await self._start()
+        except BaseException:
+            await self._stop()
+            raise
+        return self
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        await self._stop()
+
+    async def play(self) -> None:
+        """Have all clients send their messages of the scenario concurrently, each client in order."""
+        async with asyncio.TaskGroup() as group:
+            for client in self.clients.values():
+                group.create_task(self._send(client), name=f"{client.firm.client} sends")
+
+    async def trade(self, block: ScenarioBlock) -> None:
+        """Send both sides' messages of a block, the investor's first: it must allocate before it affirms."""
+        for sending in sorted(block.sendings, key=lambda sending: sending.client == BROKER.client):
+            await self.clients[sending.client].send(sending)
+            self.sent += 1
+
+    def expect(self, block: ScenarioBlock) -> None:
+        """Add the expected answers of a block that is not in the scenario."""
+        self.trades += 1
+        self.verdict.expect(block)
+        self._affirms |= block.affirms
+
+    async def wait_until_idle(self, patience: float = STALL_SECONDS_MAX) -> None:
+        """Wait until all expected answers have arrived and all nodes are idle, or progress stalls.
+
+        patience: the seconds without progress that count as a stall.
+        """
+        loop = asyncio.get_running_loop()
+        before, since = (0, 0), loop.time()
+        while not self._is_settled():
+            self.check()
+            now = (self.answers, self.entries())
+            if now != before:
+                before, since = now, loop.time()
+            elif loop.time() - since > patience:
+                return
+            await asyncio.sleep(LOOK_SECONDS)
+
+    async def wait_for_progress(self, share: float) -> None:
+        """Wait until this fraction of the references is fully answered, for example to inject a fault."""
+        due = len(self.verdict.expected)
+        while self.outstanding > due * (1 - share):
+            self.check()
+            self._look()
+            await asyncio.sleep(LOOK_SECONDS)
+
+    def collect_answers(self) -> int:
+        """Collect the clients' new answers, and return the total number so far."""
+        self.answers = self.verdict.collect(self.clients.values())
+        return self.answers
+
+    def entries(self) -> int:
+        """Return the number of entries in the longest of the nodes' ledgers."""
+        return max(entries_applied(provider) for provider in self.providers.values())
+
+    def deviations(self) -> list[str]:
+        """Describe every way in which answers, ledgers and deliveries deviate from the scenario."""
+        self.collect_answers()
+        providers = tuple(self.providers.values())
+        found = [
+            f"{' '.join(key)}: {text}" for key, texts in self.verdict.deviations().items() for text in texts
+        ]
+        found += [*self.verdict.unsound, *check_ledger_roots(providers), *check_outcomes(providers)]
+        for listener in self._listeners:
+            found += check_drop_copies(self.scenario, listener, self.clients[listener.client].heard())
+        return [*found, *self._delivery_deviations()]
+
+    def _delivery_deviations(self) -> Iterator[str]:
+        for client in self.clients.values():
+            yield from check_deliveries(self.providers[client.firm.sp], client)
+
+    async def _start(self) -> None:
+        self.providers = {p.sp: p for p in await asyncio.to_thread(self._prepared, self.folder)}
+        for provider in self.providers.values():
+            await provider.start()
+        self.clients = {firm.client: self._client(firm) for firm in self._firms}
+        self._tasks = [asyncio.create_task(client.run(), name=name) for name, client in self.clients.items()]
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + READY_SECONDS_MAX
+        while waiting := [name for name, client in self.clients.items() if not client.is_ready()]:
+            self.check()
+            if loop.time() > deadline:
+                raise DemoError(f"not served after {READY_SECONDS_MAX:.0f} seconds: {', '.join(waiting)}")
+            await asyncio.sleep(LOOK_SECONDS)
+
+    async def _stop(self) -> None:
+        """Stop everything that was started, the clients first."""
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await asyncio.gather(*(provider.end() for provider in self.providers.values()))
+
+    def _client(self, firm: DemoFirm) -> DemoClient:
+        provider = self.providers[firm.sp]
+        if firm in (BROKER, MANAGER_C):
+            replies = self._affirmations if firm is MANAGER_C else lambda _: ()
+            return self.fix_client(firm, provider, self.folder / "clients" / firm.client, replies)
+        if firm is MANAGER_G:
+            return DemoApiClient(firm, provider, self.folder / "clients" / firm.client)
+        if firm is MANAGER_F:
+            return DemoMqttClient(firm, provider, self.folder / "clients" / firm.client)
+        return DemoFolderClient(firm, provider, build_affirmations if firm is MANAGER_D else lambda _: ())
+
+    def _affirmations(self, raw: bytes) -> Iterator[bytes]:
+        """Yield asset manager C's reply to a confirmation, if it has not sent its own amounts."""
+        message, fields = decode_fix(raw)
+        if message == fix_messages.CONFIRMATION and fields["664"] in self._affirms:
+            affirmed = self._affirms[fields["664"]]
+            said = fix_messages.build_affirmation(fields["664"], affirmed=affirmed)
+            yield fix_messages.encode_message(fix_messages.AFFIRMATION, said)
+
+    async def _send(self, client: DemoClient) -> None:
+        for some in _in_lots(self._sendings(client)):
+            async with (
+                asyncio.TaskGroup() as group
+            ):  # begun in order, which is the order in which they go out
+                for sending in some:
+                    group.create_task(client.send(sending))
+            self.sent += len(some)
+
+    def _sendings(self, client: DemoClient) -> Iterator[DemoPayload]:
+        sendings = self.scenario.sendings(client.firm.client)
+        return csv_messages.merge_files(sendings, BLOCKS_PER_FILE) if client.firm is MANAGER_A else sendings
+
+    def _is_settled(self) -> bool:
+        self._look()
+        is_quiet_everywhere = not self.outstanding and all(map(is_idle, self.providers.values()))
+        return is_quiet_everywhere and self._is_level() and not any(self._delivery_deviations())
+
+    def _look(self) -> None:
+        self.collect_answers()
+        self.outstanding = self.verdict.count_outstanding()
+
+    def _is_level(self) -> bool:
+        return len({entries_applied(provider) for provider in self.providers.values()}) == 1
+
+    def check(self) -> None:
+        """Raise if a daemon or a client has stopped by itself."""
+        for provider in self.providers.values():
+            provider.check()
+        self._check_tasks()
+
+    def _check_tasks(self) -> None:
+        for task in self._tasks:
+            if task.done() and not task.cancelled() and (error := task.exception()) is not None:
+                raise error
+
+
+def _in_lots(sendings: Iterable[DemoPayload]) -> Iterator[list[DemoPayload]]:
+    lot: list[DemoPayload] = []
+    for sending in sendings:
+        lot.append(sending)
+        if len(lot) == AT_ONCE_MAX:
+            yield lot
+            lot = []
+    if lot:
+        yield lot

@@ -1,0 +1,148 @@
+"""Generation of the demo's scenario: every kind of problem in every format, among many matching trades."""
+
+from collections.abc import Callable, Iterator
+from functools import partial
+from itertools import count
+from random import Random
+from typing import Final
+
+from node.trials.demo.faults import CSV_FAULTS, FIX_FAULTS, ISO_FAULTS
+from node.trials.demo.market import MANAGER_A, MANAGER_B, MANAGER_C, MANAGER_D, MANAGERS, DemoFirm
+from node.trials.demo.native_messages import BrokerReporting
+from node.trials.demo.random_trades import DemoTradeGenerator
+from node.trials.demo.scenario import Scenario, ScenarioBlock
+from node.trials.demo.stories import MISMATCHES, StoryBuilder
+
+BLOCKS_PER_ROUND: Final = 400
+TROUBLES_SHARE_MAX: Final = 2  # at most one block in two has trouble, however few there are
+WAYS: Final = (
+    BrokerReporting.REPORT,
+    BrokerReporting.REPORT,
+    BrokerReporting.EXECUTION,
+    BrokerReporting.CAPTURE,
+    BrokerReporting.RECAP,
+)
+UNREADABLE: Final = (
+    (MANAGER_A, "empty file", b"", ("empty",)),
+    (
+        MANAGER_A,
+        "another file's columns",
+        "日付,摘要\r\n2026/11/20,メモ\r\n".encode("cp932"),
+        ("no known column",),
+    ),
+    (MANAGER_B, "empty file", b"", ("empty",)),
+    (MANAGER_B, "bytes that are no text", b"<Document>\xff\xfe</Document>", ("Document",)),
+    (MANAGER_B, "file cut off", b"<Messages><AppHdr>", ("not well-formed",)),
+)
+
+Story = Callable[[StoryBuilder], None]
+AGREEING: Final[dict[str, Story]] = {
+    "central": StoryBuilder.matched,
+    "affirmed": StoryBuilder.script_affirmation,
+    "by the rules": StoryBuilder.calculated,
+}
+"""The ways for a block to match. Manager C uses all three; manager D also uses the second."""
+BlockPlan = tuple[str, str, DemoFirm, Story]
+"""The plan of one block: story name, detail, asset manager, and the function that scripts it."""
+
+
+def build_scenario(blocks: int, seed: int, guests: tuple[DemoFirm, ...] = ()) -> Scenario:
+    """Build a day's scenario of `blocks` trades. guests: extra managers, whose trades all match."""
+    random = Random(seed)  # noqa: S311 - for play, and the same each time
+    book = DemoTradeGenerator(random)
+    acts = _acts(blocks, random, (*MANAGERS, *guests))
+    return Scenario(tuple(_block(number, act, book, random) for number, act in enumerate(acts, start=1)))
+
+
+def generate_blocks(seed: int, guests: tuple[DemoFirm, ...] = ()) -> Iterator[ScenarioBlock]:
+    """Yield scenario blocks without end; each day's worth contains every kind of problem."""
+    random = Random(seed)  # noqa: S311 - for play, and the same each time
+    book, numbers = DemoTradeGenerator(random), count(1)
+    while True:
+        for act in _acts(BLOCKS_PER_ROUND, random, (*MANAGERS, *guests)):
+            yield _block(next(numbers), act, book, random)
+
+
+def _block(number: int, act: BlockPlan, book: DemoTradeGenerator, random: Random) -> ScenarioBlock:
+    story, detail, manager, tell = act
+    block = ScenarioBlock(number, manager.client, story, detail)
+    teller = StoryBuilder(book, block, manager, random.choice(WAYS))
+    tell(teller)
+    block.agreed = teller.agreed
+    return block
+
+
+def _acts(blocks: int, random: Random, managers: tuple[DemoFirm, ...]) -> list[BlockPlan]:
+    troubles = [*_mismatches(), *_repetitions(), *_changes(), *_rejections()]
+    random.shuffle(troubles)
+    acts = troubles[: blocks // TROUBLES_SHARE_MAX]
+    while len(acts) < blocks:
+        manager = random.choice(managers)
+        detail = random.choice(tuple(AGREEING)) if manager is MANAGER_C else "central"
+        detail = "affirmed" if manager is MANAGER_D else detail
+        acts.append(("matched", detail, manager, AGREEING[detail]))
+    random.shuffle(acts)
+    return acts
+
+
+def _mismatches() -> Iterator[BlockPlan]:
+    for manager in MANAGERS:
+        for detail in MISMATCHES:
+            yield "mismatched", detail, manager, partial(StoryBuilder.script_mismatch, detail=detail)
+    yield "mismatched", "affirmation", MANAGER_C, StoryBuilder.script_disaffirmation
+
+
+def _repetitions() -> Iterator[BlockPlan]:
+    for manager in MANAGERS:
+        for by_broker in (True, False):
+            who = _who(by_broker=by_broker)
+            yield (
+                "duplicate",
+                f"by {who}",
+                manager,
+                partial(StoryBuilder.script_duplicate, by_broker=by_broker),
+            )
+            again = f"reference used twice by {who}"
+            yield (
+                "refused",
+                again,
+                manager,
+                partial(StoryBuilder.script_reused_reference, by_broker=by_broker),
+            )
+
+
+def _changes() -> Iterator[BlockPlan]:
+    for manager in MANAGERS:
+        # The ISO 20022 investor takes nothing back here: its setr.029 would have to wait for its setr.027.
+        for by_broker in (True, False) if manager is not MANAGER_B else (True,):
+            who = _who(by_broker=by_broker)
+            yield "cancelled", f"by {who}", manager, partial(StoryBuilder.cancelled, by_broker=by_broker)
+            yield (
+                "replaced",
+                f"by {who}",
+                manager,
+                partial(StoryBuilder.script_replacement, by_broker=by_broker),
+            )
+
+
+def _rejections() -> Iterator[BlockPlan]:
+    """Plan each error in each format; every second one is fixed and resent."""
+    tell: Story
+    for number, fault in enumerate(FIX_FAULTS):
+        for by_broker, manager in ((True, MANAGERS[number % len(MANAGERS)]), (False, MANAGER_C)):
+            tell = partial(
+                StoryBuilder.script_fix_rejection, fault=fault, by_broker=by_broker, mended=number % 2 == 0
+            )
+            yield "refused", fault.detail, manager, tell
+    for number, csv_fault in enumerate(CSV_FAULTS):
+        tell = partial(StoryBuilder.script_csv_rejection, fault=csv_fault, mended=number % 2 == 0)
+        yield "refused", csv_fault.detail, MANAGER_A, tell
+    for number, iso_fault in enumerate(ISO_FAULTS):
+        tell = partial(StoryBuilder.script_iso_rejection, fault=iso_fault, mended=number % 2 == 0)
+        yield "refused", iso_fault.detail, MANAGER_B, tell
+    for manager, detail, raw, names in UNREADABLE:
+        yield "refused", detail, manager, partial(StoryBuilder.script_unreadable_file, raw=raw, names=names)
+
+
+def _who(*, by_broker: bool) -> str:
+    return "the broker" if by_broker else "the investor"

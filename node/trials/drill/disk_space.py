@@ -1,0 +1,178 @@
+"""Drill: one node's disk runs low, fills up, and then has free space again."""
+
+import asyncio
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Final
+
+from tenacity import retry, retry_if_exception_type, stop_after_attempt
+
+from node.inspection.heartbeat import read_heartbeat
+from node.trials.demo.answers import REFUSED
+from node.trials.demo.market import MANAGER_A, MANAGER_B
+from node.trials.demo.provider_setup import prepare_providers
+from node.trials.demo.providers import DemoProvider
+from node.trials.demo.scenario import ExpectedAnswers, ScenarioBlock
+from node.trials.drill.network import DrillNetwork
+from node.trials.drill.report import DrillLog, DrillParameters, DrillUnsupportedError
+from node.trials.drill.trades import plan_matches, script_trades
+
+SP: Final = MANAGER_A.sp
+ROOMY_BYTES: Final = 2 * 2**30
+LOW_BYTES: Final = 200 * 2**20
+FULL_BYTES: Final = 64 * 2**10
+NO_ROOM: Final = "has no room now"
+RESIZES_MAX: Final = 100  # until nothing is written meanwhile
+
+
+async def run_full_disk_drill(asked: DrillParameters, account: DrillLog) -> None:
+    """Keep a node's disk low, then full, each for `asked.seconds`; check rejections and recovery."""
+    scenario = script_trades([*plan_matches(MANAGER_A, 2), *plan_matches(MANAGER_B, 2)] * 4, asked.seed)
+    before, low, full, after = (scenario.blocks[n * 4 : n * 4 + 4] for n in range(4))
+    with _disk(asked.folder / SP / "data") as disk:
+
+        def prepared(folder: Path) -> tuple[DemoProvider, ...]:
+            providers = prepare_providers(folder)
+            disk.mount()
+            return providers
+
+        async with DrillNetwork(asked, account, scenario, prepared) as stage:
+            await stage.play_over(1, before)
+            await _await_results(stage, before)
+            disk.set_free_bytes(LOW_BYTES)
+            account.tell(f"the disk of {SP} has {LOW_BYTES} bytes left")
+            await asyncio.sleep(asked.seconds)
+            await stage.play_over(1, low)
+            await stage.wait_for(lambda: not _unrefused(stage, low), f"{SP} refuses input")
+            text = "input is refused in the client's own format while the disk is low"
+            account.check(text, _unrefused(stage, low))
+            disk.set_free_bytes(FULL_BYTES)
+            account.tell(f"the disk of {SP} has {FULL_BYTES} bytes left")
+            await stage.play_over(asked.seconds, full)
+            disk.set_free_bytes(ROOMY_BYTES)
+            account.tell(f"the disk of {SP} has room again")
+            await stage.wait_for(lambda: _sees_free_space(stage), f"{SP} sees that")
+            await stage.level()
+            await _send_refused_again(stage, [*low, *full])
+            await stage.play_over(1, after)
+            await stage.wait_until_idle()
+            account.tell(f"at rest: {stage.format_heads()}")
+            await stage.check_invariants()
+            stage.check_no_alarms()
+
+
+def _sees_free_space(stage: DrillNetwork) -> bool:
+    """Return whether the node has noticed the free space, after which it accepts input again."""
+    pulse = read_heartbeat(stage.providers[SP].data)
+    return pulse is not None and pulse.guard is not None and (pulse.guard.free_bytes or 0) >= ROOMY_BYTES // 2
+
+
+async def _await_results(stage: DrillNetwork, blocks: Sequence[ScenarioBlock]) -> None:
+    """Wait until the final status of all these trades has been delivered."""
+
+    def is_told() -> bool:
+        stage.collect_answers()
+        statuses = {key: {heard.status for heard in told} for key, told in stage.verdict.heard.items()}
+        return all(one.final in statuses.get((one.client, one.reference), ()) for one in _expected(blocks))
+
+    await stage.wait_for(is_told, "all trades are confirmed")
+
+
+def _unrefused(stage: DrillNetwork, blocks: Sequence[ScenarioBlock]) -> list[str]:
+    """List the asset manager's messages that were not rejected for lack of disk space."""
+    stage.collect_answers()
+    own = [one for one in _expected(blocks) if one.client == MANAGER_A.client]
+    return [f"{one.reference} was not refused" for one in own if not _is_refused(stage, one)]
+
+
+def _is_refused(stage: DrillNetwork, expected: ExpectedAnswers) -> bool:
+    told = stage.verdict.heard.get((expected.client, expected.reference), ())
+    return any(heard.status == REFUSED and NO_ROOM in "".join(heard.problems) for heard in told)
+
+
+async def _send_refused_again(stage: DrillNetwork, blocks: Sequence[ScenarioBlock]) -> None:
+    """Resend the asset manager's rejected messages, as the rejections advise."""
+    own = [one for one in _expected(blocks) if one.client == MANAGER_A.client]
+
+    def is_answered() -> bool:
+        stage.collect_answers()
+        return all((one.client, one.reference) in stage.verdict.heard for one in own)
+
+    await stage.wait_for(is_answered, f"every message to {SP} is answered")
+    refused = {one.reference: one for one in own if _is_refused(stage, one)}
+    for reference, one in refused.items():
+        stage.verdict.expected[one.client, reference] = replace(one, refusals=((NO_ROOM,),))
+    again = [sending for block in blocks for sending in block.sendings if sending.client == MANAGER_A.client]
+    again = [sending for sending in again if Path(sending.name).stem in refused]
+    stage.account.tell(
+        f"{len(own) - len(again)} messages were taken late; {len(again)} were refused, and are sent again"
+    )
+    for sending in again:
+        await stage.clients[sending.client].send(sending)
+
+
+def _expected(blocks: Sequence[ScenarioBlock]) -> list[ExpectedAnswers]:
+    return [one for block in blocks for one in block.expected]
+
+
+@dataclass(slots=True)
+class ResizableDisk:
+    """A tmpfs file system that can be resized while in use, to simulate a full disk."""
+
+    folder: Path
+    is_mounted: bool = False
+
+    def mount(self) -> None:
+        """Mount the file system at `folder`. Raises DrillUnsupportedError if this user may not mount."""
+        self.folder.mkdir(mode=0o700)
+        options = f"size={ROOMY_BYTES},mode=0700"
+        try:
+            _run("mount", "-t", "tmpfs", "-o", options, "tmpfs", str(self.folder))
+        except (OSError, subprocess.CalledProcessError) as error:
+            said = error.stderr.strip() if isinstance(error, subprocess.CalledProcessError) else str(error)
+            raise DrillUnsupportedError(f"mount does not work here: {said}") from error
+        self.is_mounted = True
+
+    @retry(
+        retry=retry_if_exception_type(subprocess.CalledProcessError),
+        stop=stop_after_attempt(RESIZES_MAX),
+        reraise=True,
+    )
+    def set_free_bytes(self, free: int) -> None:
+        """Resize the file system so that `free` bytes remain.
+
+        The kernel refuses a size below current usage, so this retries if something was written in between.
+        """
+        found = os.statvfs(self.folder)
+        used = (found.f_blocks - found.f_bfree) * found.f_frsize
+        _run("mount", "-o", f"remount,size={used + free}", str(self.folder))
+
+    def unmount(self) -> None:
+        """Unmount the file system, keeping its contents in the plain folder."""
+        kept = self.folder.with_name(f"{self.folder.name}.kept")
+        shutil.copytree(self.folder, kept)
+        _run("umount", str(self.folder))
+        self.folder.rmdir()
+        kept.rename(self.folder)
+
+
+@contextmanager
+def _disk(folder: Path) -> Iterator[ResizableDisk]:
+    if sys.platform != "linux" or os.geteuid() != 0:
+        raise DrillUnsupportedError("a small file system can be mounted by root on Linux alone")
+    disk = ResizableDisk(folder)
+    try:
+        yield disk
+    finally:
+        if disk.is_mounted:
+            disk.unmount()
+
+
+def _run(*command: str) -> None:
+    subprocess.run(command, check=True, capture_output=True, text=True)

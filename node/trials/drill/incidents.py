@@ -1,0 +1,170 @@
+"""The incidents of the recoveries drill, each with its repair by the manual's commands."""
+
+import asyncio
+import shutil
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from pathlib import Path
+from random import Random
+from typing import Final
+
+from node.setup.cards import CARD_FILE
+from node.setup.node_folder import NETWORK_FILE, NODE_FILE
+from node.trials.demo.clients import DemoFixClient
+from node.trials.demo.errors import DemoError
+from node.trials.demo.market import PROVIDERS
+from node.trials.demo.providers import DemoProvider, ProviderProcess
+from node.trials.drill.recovery_network import BACKED_UP_FIRMS, RecoveryNetwork
+
+MEANWHILE_SECONDS: Final = (1.0, 4.0)
+STORE_FILES: Final = "yakujo.db*"
+OWN: Final = ("clients", "data", "keys", CARD_FILE, NETWORK_FILE, NODE_FILE)
+"""The entries of a provider's folder that belong to the node, unlike the clients' exchange folders."""
+DUPLICATE_KEY_REASON: Final = "another node runs with the same key"
+
+
+@dataclass(frozen=True, slots=True)
+class IncidentContext:
+    """The drill network and the random source with which a simulated incident runs."""
+
+    stage: RecoveryNetwork
+    random: Random
+
+    def pick_provider(self) -> DemoProvider:
+        """Pick one of the three providers at random."""
+        return self.stage.providers[self.random.choice(PROVIDERS)]
+
+    async def trade_on(self) -> None:
+        """Wait a few seconds while the firms keep trading."""
+        await asyncio.sleep(self.random.uniform(*MEANWHILE_SECONDS))
+
+    async def type(self, provider: DemoProvider, *words: str | Path) -> None:
+        """Run a `yakujo` command at a provider. Raises DemoError if it fails."""
+        command = [str(word) for word in words]
+        code, _, errors = await self.stage.typed(provider.sp, *command)
+        self.stage.account.tell(f"at {provider.sp}: yakujo {' '.join(command)}")
+        if code:
+            raise DemoError(f"yakujo {' '.join(command)} ends with code {code}: {errors.strip()}")
+
+
+async def lose_store(scene: IncidentContext) -> None:
+    """Kill a random node and delete its store; then restore and restart it."""
+    provider = scene.pick_provider()
+    await _lost(scene, provider)
+    for file in provider.data.glob(STORE_FILES):
+        file.unlink()
+    await scene.stage.command("restore", provider.sp)
+    await scene.stage.start(provider.sp)
+
+
+async def restore_older_backup(scene: IncidentContext) -> None:
+    """Lose a random node's whole host, and rebuild it from a slightly older backup."""
+    provider, folder = scene.pick_provider(), scene.stage.folder
+    key, backups, made = folder / "backup-key", folder / f"backups-{provider.sp}", folder / "made-anew"
+    if not key.exists():
+        await scene.type(provider, "keys", "reader", key, "--name", "backups")
+    await scene.type(provider, "backup", "take", backups, provider.folder, "--reader", key / "reader.toml")
+    await scene.trade_on()
+    await _lost(scene, provider)
+    for name in OWN:
+        _remove(provider.folder / name)
+    await scene.type(provider, "backup", "restore", backups, made, "--key", key)
+    for name in OWN:
+        (made / name).rename(provider.folder / name)
+    _remove(made)
+    await scene.stage.command("restore", provider.sp)
+    await scene.stage.start(provider.sp)
+    await _restart_numbers(scene, provider)
+
+
+async def replace_host(scene: IncidentContext) -> None:
+    """Move a random node to a new host, and check that the old host then refuses to start."""
+    provider = scene.pick_provider()
+    old, new = (provider.folder / name for name in ("old-host", "new-host"))
+    await scene.stage.end(provider.sp)
+    shutil.copytree(provider.data, old)
+    shutil.rmtree(provider.data / "nats")
+    await scene.stage.start(provider.sp)
+    await scene.trade_on()
+    await scene.stage.level()
+    await scene.stage.end(provider.sp)
+    provider.data.rename(new)
+    old.rename(provider.data)
+    reason = await scene.stage.refused(provider.sp)
+    if DUPLICATE_KEY_REASON not in reason:
+        raise DemoError(f"the old host of {provider.sp} ends for another reason: {reason}")
+    _remove(provider.data)
+    new.rename(provider.data)
+    await scene.stage.start(provider.sp)
+
+
+async def lose_keys(scene: IncidentContext) -> None:
+    """Lose a node's keys, issue new ones, and have another provider grant it access to past days."""
+    other, second, provider = (scene.stage.providers[sp] for sp in PROVIDERS)
+    leis = [firm.lei for firm in BACKED_UP_FIRMS]
+    await _lost(scene, provider)
+    secret = provider.folder / "keys" / "cluster.secret"
+    shutil.rmtree(secret.parent)
+    given = [word for lei in leis for word in ("--institution", lei)]
+    await scene.type(provider, "init", provider.folder, "--member", "--sp", provider.sp, *given)
+    card = provider.folder / CARD_FILE
+    for voter in (other, second):
+        await scene.type(voter, "replace-key", card, voter.folder)
+    numbers = await _next_numbers(scene, other)
+    for lei in leis:
+        identity, statement = scene.stage.folder / "institutions" / lei, scene.stage.folder / f"{lei}.json"
+        network = ("--network", other.folder / NETWORK_FILE, "--number", str(numbers[lei]))
+        await scene.type(other, "delegate", identity, card, *network, "--output", statement)
+        await scene.type(other, "submit", statement, other.folder)
+        statement.unlink()
+    shutil.copy2(other.folder / "keys" / secret.name, secret)
+    await scene.stage.command("restore", provider.sp)
+    await scene.stage.start(provider.sp)
+    for lei in leis:
+        await scene.type(second, "keys", "grant", second.folder, "--institution", lei, "--sp", provider.sp)
+
+
+async def roll_back_release(scene: IncidentContext) -> None:
+    """Downgrade a random node's store for an earlier release; then restore and restart the node."""
+    provider = scene.pick_provider()
+    await scene.stage.end(provider.sp)
+    await scene.type(provider, "downgrade", provider.folder)
+    await scene.stage.command("restore", provider.sp)
+    await scene.stage.start(provider.sp)
+
+
+INCIDENTS: Final[dict[str, Callable[[IncidentContext], Awaitable[None]]]] = {
+    "a lost store": lose_store,
+    "an older backup": restore_older_backup,
+    "a replaced host": replace_host,
+    "lost keys": lose_keys,
+    "a release taken back": roll_back_release,
+}
+
+
+async def _lost(scene: IncidentContext, provider: DemoProvider) -> None:
+    """Kill a provider's host, and record that its store is lost."""
+    await scene.stage.kill(provider.sp, ProviderProcess.DAEMON, ProviderProcess.LEDGER)
+    await provider.end()  # what else the host ran
+    scene.stage.mark_store_lost()
+    scene.stage.account.tell(f"kill -9: daemon and nats-server of {provider.sp}")
+
+
+def _remove(path: Path) -> None:
+    if path.is_dir():
+        shutil.rmtree(path)
+    else:
+        path.unlink(missing_ok=True)
+
+
+async def _restart_numbers(scene: IncidentContext, provider: DemoProvider) -> None:
+    """Reset the FIX sessions to sequence number 1, since the restored node's are behind its clients'."""
+    for client in scene.stage.clients.values():
+        if isinstance(client, DemoFixClient) and client.firm.sp == provider.sp:
+            scene.stage.account.tell(f"{client.firm.client}: {await client.reset_sequence_numbers()}")
+
+
+async def _next_numbers(scene: IncidentContext, provider: DemoProvider) -> dict[str, int]:
+    """The number of each institution's next statement."""
+    told = await scene.stage.told(provider.sp, "members")
+    return {one["lei"]: one["next_number"] for one in told["institutions"]}

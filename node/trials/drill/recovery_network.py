@@ -1,0 +1,193 @@
+"""A drill network with clients of every link and format, which resend what a lost store had accepted."""
+
+import json
+import re
+from collections.abc import AsyncIterator, Iterator
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+from node.trials.demo.answers import parse_answer
+from node.trials.demo.clients import DemoClient, DemoFixClient, DemoFolderClient, RawAnswer
+from node.trials.demo.ledger_view import check_outcomes
+from node.trials.demo.market import (
+    ALL_EXTRA_MANAGERS,
+    FIRMS,
+    MANAGER_B,
+    MANAGER_C,
+    MANAGER_D,
+    MANAGER_F,
+    DemoFirm,
+    build_network_plan,
+)
+from node.trials.demo.mqtt_client import DemoMqttClient
+from node.trials.demo.mt_messages import build_affirmations
+from node.trials.demo.provider_setup import prepare_providers
+from node.trials.demo.providers import DemoProvider
+from node.trials.demo.scenario import UNKNOWN, DemoPayload, ExpectedAnswers, Scenario, ScenarioBlock
+from node.trials.drill.invariants import (
+    check_alarms,
+    check_archives,
+    check_block_faults,
+    check_entry_counts,
+    check_once_in_order,
+)
+from node.trials.drill.network import DrillNetwork
+from node.trials.drill.report import DrillLog, DrillParameters
+
+_OF_SENDING: Final = re.compile(rb"\x01(?:(?:9|10|34|52|60|97|122)=[^\x01]*\x01)+")
+_AFFIRMED: Final = re.compile(rb":20C::SEME//(E[^\r\n]+)")
+_MAY_REPEAT: Final = re.compile(rb"\x01(?:97=Y|35=[3j]|87=1|940=2)\x01")
+BACKED_UP_FIRMS: Final = tuple(
+    replace(firm, sp="sp2", client="") for firm in (MANAGER_B, MANAGER_C, MANAGER_F)
+)
+"""The institutions of sp3 at their second provider, which can grant sp3 the keys of past days."""
+
+
+class _ById(DemoMqttClient):
+    """A firm that drops duplicate answers by id, such as those after the loss of a store."""
+
+    def heard(self) -> list[RawAnswer]:
+        """All messages that came, each once, in order."""
+        found: dict[str, RawAnswer] = {}
+        for native in super().heard():
+            found.setdefault(json.loads(native.raw).get("id", native.id), native)
+        return list(found.values())
+
+
+class _ByContent(DemoFixClient):
+    """A firm that drops a possibly repeated message (97=Y) if it already has the same content.
+
+    Its engine resends what a lost node may have missed, so a rejection may also come a second time.
+    """
+
+    def heard(self) -> list[RawAnswer]:
+        """All messages that came, without those that it had, in order."""
+        found: list[RawAnswer] = []
+        known: set[bytes] = set()
+        for native in super().heard():
+            content = _OF_SENDING.sub(b"\x01", native.raw)
+            if not _MAY_REPEAT.search(native.raw) or content not in known:
+                found.append(native)
+            known.add(content)
+        return found
+
+
+class _Affirming(DemoFolderClient):
+    """A firm that remembers its affirmations, and resends those that get no answer."""
+
+    def __init__(self, firm: DemoFirm, provider: DemoProvider) -> None:
+        super().__init__(firm, provider, build_affirmations)
+        self._affirmed: dict[str, DemoPayload] = {}
+
+    async def send(self, sending: DemoPayload) -> None:
+        """Write a file, and keep what it affirms."""
+        if found := _AFFIRMED.search(sending.raw):
+            self._affirmed.setdefault(found[1].decode(), sending)
+        await super().send(sending)
+
+    def unanswered(self) -> dict[str, DemoPayload]:
+        """What has no answer, by its reference."""
+        heard = {parse_answer(self.firm.client, native).reference for native in self.heard()}
+        return {name: sending for name, sending in self._affirmed.items() if name not in heard}
+
+
+class RecoveryNetwork(DrillNetwork):
+    """A drill network whose firms resend unanswered messages after the loss of a store.
+
+    repeated: the client and reference of each resent message.
+    """
+
+    fix_client = _ByContent
+
+    def __init__(self, asked: DrillParameters, account: DrillLog) -> None:
+        prepared = partial(
+            prepare_providers,
+            planned=build_network_plan(ALL_EXTRA_MANAGERS),
+            also=(*ALL_EXTRA_MANAGERS, *BACKED_UP_FIRMS),
+        )
+        super().__init__(asked, account, Scenario(()), prepared, guests=ALL_EXTRA_MANAGERS)
+        self.blocks: list[ScenarioBlock] = []
+        self.repeated: set[tuple[str, str]] = set()
+        self._before_loss = 0
+
+    def expect(self, block: ScenarioBlock) -> None:
+        """Add the expected answers of one more block, and remember it for resending."""
+        super().expect(block)
+        self.blocks.append(block)
+
+    def mark_store_lost(self) -> None:
+        """Record that a store was just lost, with the messages it had accepted but not yet published."""
+        self._before_loss = len(self.blocks)
+
+    async def resend_unanswered(self) -> None:
+        """Have each firm resend its messages of every trade that lacks an answer since the loss."""
+        self.collect_answers()
+        for block in self.blocks[: self._before_loss]:
+            clients = {one.client for one in block.expected if self._has_no_answer(one)}
+            for sending in block.sendings:
+                if sending.client in clients:
+                    self.account.tell(f"{sending.client} sends {sending.name} again: it has no answer")
+                    again = replace(sending, name=f"{len(self.repeated)}-{sending.name}")
+                    await self.clients[sending.client].send(again)
+            self.repeated |= {(one.client, one.reference) for one in block.expected if one.client in clients}
+        affirming = self.clients[MANAGER_D.client]
+        if self._before_loss and isinstance(affirming, _Affirming):
+            for reference, sending in affirming.unanswered().items():
+                self.account.tell(f"{sending.client} affirms {reference} again: that has no answer")
+                await affirming.send(replace(sending, name=f"again-{sending.name}"))
+                self.repeated.add((sending.client, reference))
+        self._before_loss = 0
+
+    def _client(self, firm: DemoFirm) -> DemoClient:
+        if firm is MANAGER_F:
+            return _ById(firm, self.providers[firm.sp], self.folder / "clients" / firm.client)
+        if firm is MANAGER_D:
+            return _Affirming(firm, self.providers[firm.sp])
+        return super()._client(firm)
+
+    def _delivery_deviations(self) -> Iterator[str]:
+        """Report nothing: a lost store's deliveries are gone, and are resent in other bytes."""
+        return iter(())
+
+    def _has_no_answer(self, expected: ExpectedAnswers) -> bool:
+        return (
+            expected.reference != UNKNOWN and (expected.client, expected.reference) not in self.verdict.heard
+        )
+
+    def times_sent(self, lei: str, reference: str) -> int:
+        """Return how many times an institution has sent the message with this reference."""
+        client = next(firm.client for firm in (*FIRMS, *ALL_EXTRA_MANAGERS) if firm.lei == lei)
+        key = (client, reference)
+        expected = self.verdict.expected.get(key)
+        more = expected.again + len(expected.refusals) if expected is not None else 0
+        return 1 + more + (key in self.repeated)
+
+    async def check_all(self) -> AsyncIterator[str]:
+        """Describe everything in answers, stores and command output that differs from a fault-free run."""
+        await self.level()
+        providers = tuple(self.providers.values())
+        self.collect_answers()
+        self.allow_repetitions(self.repeated)
+        for found in (
+            (
+                f"{' '.join(key)}: {text}"
+                for key, texts in self.verdict.deviations().items()
+                for text in texts
+            ),
+            self.verdict.unsound,
+            check_entry_counts(providers, self.times_sent),
+            check_outcomes(providers),
+            check_archives(providers),
+            check_block_faults(providers, {}),
+            check_once_in_order(providers),
+            check_alarms(providers),
+        ):
+            for text in found:
+                yield text
+        trades: dict[str, tuple[str, object]] = {}
+        for sp in self.providers:
+            for trade in await self.told(sp, "trades", "--limit", "1000000"):
+                known = trades.setdefault(trade["trade"], (sp, trade))
+                if known[1] != trade:
+                    yield f"{known[0]} and {sp} show the trade {trade['trade']} unlike"

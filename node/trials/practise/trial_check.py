@@ -1,0 +1,30 @@
+"""The check that a network is a trial, in which one program may act for both sides."""
+
+import tomllib
+from pathlib import Path
+
+from adapters.errors import YakujoError
+from node.network.network_file import Network
+from node.setup.package_data import shared_folder
+
+_ONLY = "`yakujo practise` speaks for the other side, so it runs only in a trial that `yakujo init` made"
+
+
+class NoTrialError(YakujoError):
+    """The network is not a trial network; the message gives the evidence."""
+
+
+def check_trial(folder: Path, founded: Network, now: Network) -> None:
+    """Raise NoTrialError unless this folder holds every key and all founding firms are fictional."""
+    plan = tomllib.loads((shared_folder("conf") / "plan.toml").read_text(encoding="utf-8"))
+    made_up = {institution["lei"] for institution in plan["institutions"]}
+    if founded.shadow:
+        raise NoTrialError(f"{_ONLY}: this network is the shadow of one in earnest")
+    if len(now.members) > 1 or len(founded.members) > 1:
+        names = ", ".join(member.sp for member in max((now.members, founded.members), key=len))
+        raise NoTrialError(f"{_ONLY}: this network has several members, {names}")
+    for institution in founded.institutions:
+        if institution.lei not in made_up:
+            raise NoTrialError(f"{_ONLY}: {institution.name} was not made up for trials")
+        if not (folder / "institutions" / institution.lei).is_dir():
+            raise NoTrialError(f"{_ONLY}: the identity of {institution.name} is not in {folder}")

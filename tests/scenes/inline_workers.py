@@ -1,0 +1,78 @@
+"""Run match workers and a reader inside the test's process, in virtual time and through node faults."""
+
+import asyncio
+import pickle
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+from node.daemon.workers import MakeWorkers, NodeWorkers
+from node.inbound import parse_worker
+from node.inbound.parse_worker import ParseWorker
+from node.judges import match_worker
+from node.judges.match_worker import MatchWorker
+from node.keys.node_keys import NodeKeys
+from node.network.network_file import Network
+from node.setup.settings import NodeSettings
+
+
+class InlineWorker:
+    """An in-process worker that gets the same requests, in the same form, as a worker process.
+
+    make: builds the worker on the first request. answer: computes a response. takes: the seconds before it
+    starts, and before its response arrives.
+    """
+
+    start_count = 1
+
+    def __init__(
+        self,
+        make: Callable[[], Any],
+        answer: Callable[[Any, Any], object],
+        takes: Callable[[], float] = lambda: 0.0,
+    ) -> None:
+        self._make = make
+        self._answer = answer
+        self._takes = takes
+        self._made: Any = None
+
+    async def run(self) -> None:
+        """Nothing has to be kept running."""
+        try:
+            await asyncio.Event().wait()
+        finally:
+            if self._made is not None:
+                self._made.close()
+
+    async def ask(self, question: object) -> object:
+        """See WorkerProcess."""
+        if self._made is None:
+            self._made = self._make()
+        asked = _passed(question)
+        await asyncio.sleep(self._takes())
+        answer = _passed(self._answer(self._made, asked))
+        await asyncio.sleep(self._takes())
+        return answer
+
+
+def _passed(said: Any) -> Any:
+    return pickle.loads(pickle.dumps(said))  # noqa: S301 - our own
+
+
+def judged_by(count: int, *, reads: bool = False, takes: Callable[[], float] = lambda: 0.0) -> MakeWorkers:
+    """What gives a node so many judges. reads: and a reader. takes: see InlineWorker."""
+
+    def make(settings: NodeSettings, network: Network, keys: NodeKeys) -> NodeWorkers:
+        setup = match_worker.build_worker_setup(settings, network, keys)
+        judges = (
+            InlineWorker(partial(MatchWorker, _passed(setup)), MatchWorker.match_batch, takes)
+            for _ in range(count)
+        )
+        reading = partial(ParseWorker, _passed(parse_worker.build_parser_setup(settings, network)))
+        return NodeWorkers(tuple(judges), InlineWorker(reading, ParseWorker.read) if reads else None)
+
+    return make
+
+
+ALONE = judged_by(0)
+"""The writer does all of it."""
