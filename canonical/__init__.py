@@ -1,1 +1,1 @@
-"""The layout of a trade's messages and the rules that judge them; pure."""
+"""The canonical trade model and the rules that match trades. Pure: no I/O, clock or randomness."""

@@ -1,4 +1,4 @@
-"""Answers that say what to do about a trade without a counterpart, where somebody probably made a mistake."""
+"""Adds advice to the answer about an unmatched trade that probably results from an input error."""
 
 from canonical.answer import Answer, AnswerStatus
 from canonical.answer_text import NOTHING_SAID, SEPARATOR, shortened_text
@@ -9,9 +9,9 @@ from canonical.result import Partner
 
 
 def with_partner(answer: Answer, partner: Partner) -> Answer:
-    """An answer that names the trade that was probably meant, and the one thing in which that does not fit.
+    """Add the probable counterpart trade, and the one thing in which it differs, to an answer.
 
-    Who hears what the other side alleges is told which of its own messages that is.
+    In an allegement, the advice names the recipient's own messages instead of the counterparty's.
     """
     is_own, names = answer.status is AnswerStatus.ALLEGED, ", ".join(partner.references)
     whose, whose_ja = ("your", "貴社") if is_own else ("the other side's", "相手方")
@@ -23,7 +23,7 @@ def with_partner(answer: Answer, partner: Partner) -> Answer:
 
 
 def with_corrected(answer: Answer, references: tuple[Reference, ...]) -> Answer:
-    """An answer to what is new by its form, and probably corrects these earlier messages of its author."""
+    """Add the advice to cancel earlier open messages that this new message probably corrects."""
     names = ", ".join(references)
     words = f"your {names} about the same trade is still open: if this corrects it, cancel {names}"
     words_ja = f"同じ取引の{names}が未照合です。その訂正であれば{names}を取り消してください"
@@ -42,7 +42,7 @@ def _advised(answer: Answer, words: str, words_ja: str) -> Answer:
 
 
 def _told(text: str, words: str) -> str:
-    """The words in the place of those that say that there is nothing, else behind the text."""
+    """Put the advice in place of NOTHING_SAID, or else append it to the text."""
     if NOTHING_SAID in text:
         return shortened_text(text.replace(NOTHING_SAID, words, 1))
     return shortened_text(SEPARATOR.join(filter(None, (text, words))))

@@ -29,7 +29,7 @@ _SIGNED = r"(0|-?(0\.[0-9]*[1-9]|[1-9][0-9]*(\.[0-9]*[1-9])?))"
 
 
 def plain(value: Decimal) -> str:
-    """`value` as digits, without exponent, sign of zero or trailing zeros: 2845.50 is "2845.5"."""
+    """Format a decimal without exponent, sign of zero or trailing zeros: 2845.50 is "2845.5"."""
     if not value:
         return "0"
     text = format(value, "f")
@@ -37,27 +37,27 @@ def plain(value: Decimal) -> str:
 
 
 def total(values: Iterable[Decimal]) -> Decimal:
-    """The exact sum."""
+    """Return the exact sum of decimals."""
     return reduce(_EXACT.add, values, Decimal(0))
 
 
 def difference(left: Decimal, right: Decimal) -> Decimal:
-    """`left` less `right`, exact."""
+    """Return `left` minus `right`, exactly."""
     return _EXACT.subtract(left, right)
 
 
 @dataclass(frozen=True, slots=True)
 class Exact:
-    """What a decimal field holds. decimals: places after the point. signed: below 0 too. zero: 0 too."""
+    """The limits of a decimal field. decimals: the most places. signed: may be negative. zero: may be 0."""
 
     decimals: int
     signed: bool = False
     zero: bool = True
 
     def __get_pydantic_core_schema__(self, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
-        """From Python a Decimal alone; from JSON the one text that its byte form has.
+        """Accept only a Decimal from Python, and only its canonical text from JSON.
 
-        Read strictly, as what nodes write is, a text is refused without a word on the limit that it breaks.
+        In strict mode, used for data from other nodes, the error does not name the broken limit.
         """
         text = core_schema.str_schema(
             pattern=f"^{_SIGNED if self.signed else _UNSIGNED}$", max_length=DIGITS_MAX + 3
@@ -95,10 +95,10 @@ def _read(limits: Exact, digits: str) -> Decimal:
 
 
 def _checked(limits: Exact, value: Decimal) -> Decimal:
-    """`value` in its one form. Its str() has no exponent: canonical/encoding.py rests on that."""
+    """Validate and normalise a value. Its str() has no exponent: canonical/encoding.py relies on that."""
     digits = str(value)
     if digits.isdigit() and len(digits) <= DIGITS_MAX and digits != "0":
-        return value  # a whole number, as most are, is soon seen
+        return value  # fast path: most values are whole numbers
     if not value.is_finite():
         raise violation(Rule.MALFORMED, "not a finite number")
     if not value:
@@ -177,7 +177,7 @@ class Charge(Money):
 
 
 class FeeKind(StrEnum):
-    """What a fee or tax is for (FIX 139, ISO 20022 OthrAmts, MT :19A::)."""
+    """The type of a fee or tax (FIX 139, ISO 20022 OthrAmts, MT :19A::)."""
 
     REGULATORY = "regulatory"
     EXCHANGE = "exchange"

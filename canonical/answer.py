@@ -1,7 +1,7 @@
-"""What one side hears about one of its messages: an outcome, seen from that side.
+"""Answers: the outcome of matching as reported to one side, for one of its messages.
 
-A format has no word for a result about two sides' messages; it has words for the status of one message,
-by the reference its sender gave. An `Answer` is that, without any format in it; mappings give it its face.
+Wire formats cannot express a result about both sides' messages, only the status of one message under its
+sender's reference. An `Answer` is that status, independent of format; mappings render it.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -54,9 +54,9 @@ __all__ = ["Answer", "AnswerStatus", "Finality", "FundAnswer", "Parts", "answers
 
 ID_CHARACTERS_MAX = 64
 Parts = Mapping[str, tuple[FundState, ...]]
-"""The raw messages of a side that speak of some of a trade's funds alone, while others speak of the rest.
+"""A side's raw messages that cover only some of a trade's funds, while others cover the rest.
 
-Each with its funds as they were told before, where it is to hear them again; mostly there are none.
+Each maps to its funds as last reported, if the message is to be answered again; usually there are none.
 """
 _NO_PARTS: Parts = MappingProxyType({})
 _ANSWERS = (
@@ -75,15 +75,15 @@ _STATING = (
 
 
 class Finality(StrEnum):
-    """Whether the nodes of both sides stand behind an answer."""
+    """The extent to which both sides' nodes have confirmed an answer."""
 
     FINAL = "final"
     PROVISIONAL = "provisional"  # the other side's node was away for as long as the rules allow
-    WITHDRAWN = "withdrawn"  # told as provisional before, and not confirmed: it does not hold
+    WITHDRAWN = "withdrawn"  # reported as provisional, then not confirmed: no longer valid
 
 
 class _Told(Canonical):
-    """Texts that tell what differs in all of a trade's funds are longer than what messages hold."""
+    """Base of answer models: texts that list all funds' differences may be longer than those of messages."""
 
     __pydantic_config__: ClassVar[ConfigDict] = {
         **Canonical.__pydantic_config__,
@@ -92,13 +92,13 @@ class _Told(Canonical):
 
 
 class FundAnswer(_Told):
-    """The status of one fund of the message. reason: the first field that differs; empty if none.
+    """The status of one fund in an answer. reason: the first field that differs; empty if none.
 
-    unaffirmed: the figures that keep the agreed rules from affirming it; empty where they do, or have no say.
-    awaits: whose word alone is missing, where both sides agree on it.
-    theirs: the references of the other side's messages that it rests on.
-    uti: what all parties call the fund's trade; None until it has both sides.
-    text_ja: the text with what differs, and why, in Japanese; empty where nothing does.
+    unaffirmed: the differences that prevent automatic affirmation by the agreed rules; empty if none.
+    awaits: the third party whose affirmation is still missing, once both sides agree.
+    theirs: the references of the counterparty's messages that the status is based on.
+    uti: the fund's unique trade identifier; None until the trade has both sides.
+    text_ja: the differences and their causes in Japanese; empty if there are none.
     """
 
     account: FundAccount
@@ -115,9 +115,9 @@ class FundAnswer(_Told):
 
 
 class FundCalculation(_Told):
-    """What the agreed rules make of one fund, and in words. working: how. reference: this side's own.
+    """One fund's figures as calculated by the agreed rules. working: the steps, as text.
 
-    id: as an answer has one.
+    id: unique, like an answer's. reference: the recipient's own reference for the fund.
     """
 
     id: Annotated[str, Field(max_length=ID_CHARACTERS_MAX)]
@@ -128,23 +128,23 @@ class FundCalculation(_Told):
 
 
 class Answer(_Told):
-    """One answer to one raw message, whatever number of canonical messages it said.
+    """The status reported to a client for one raw message, which may hold several canonical messages.
 
-    id: unique per answer to one side, safe as a file name. outcome: the id of the outcome it tells.
-    to: what the raw message said that is answered; the other side's messages where they are alleged.
-    awaits: whose word alone is missing, where both sides agree on the trade.
-    cancels: the earlier message that `to` has taken back; None where that is answered by itself.
-    theirs: the references of the other side's messages that it rests on; while it asks for a change, of those
-    that ask, which are to be answered.
-    trade_date: of the trade, where known. terms: of what is alleged or calculated; None else.
-    block, links: what is alleged; None, or none, else.
-    partner: the open trade that was probably meant, where nothing matches; None where none fits.
+    id: unique per answer to one side, safe as a file name. outcome: the id of the outcome that it reports.
+    to: the canonical messages that are answered; in an allegement, the counterparty's messages.
+    awaits: the third party whose affirmation is still missing, once both sides agree.
+    cancels: the earlier message that `to` has cancelled; None if that gets its own answer.
+    theirs: the references of the counterparty's messages that the status is based on; while the counterparty
+    requests a change, those of the requests to respond to.
+    trade_date: of the trade, if known. terms: of the alleged or calculated trade; otherwise None.
+    block, links: of the alleged trade; otherwise None or empty.
+    partner: the probable counterpart of an unmatched trade; None if there is none.
     reason: the canonical name of the first differing field, or the first problem's rule; empty if none.
-    text_ja: the text with what differs, and why, in Japanese; empty where nothing does.
-    summary, summary_ja: the same without the texts of the funds, for formats that tell each by itself.
-    calculation: what the agreed rules make of the trade, where that is told; not to a message about funds
-    alone of which they know none. calculated: of each fund.
-    finality: final unless `with_finality` says otherwise; then its words stand first in every text.
+    text_ja: the differences and their causes in Japanese; empty if there are none.
+    summary, summary_ja: the texts without those of the funds, for formats that report each fund separately.
+    calculation: the trade as calculated by the agreed rules, if reported; omitted for a message that covers
+    only funds which the calculation lacks. calculated: the same for each fund.
+    finality: final unless changed by `with_finality`, which also prefixes every text.
     """
 
     id: Annotated[str, Field(max_length=ID_CHARACTERS_MAX)]
@@ -176,9 +176,9 @@ class Answer(_Told):
 def answers(
     outcome: AnyOutcome, role: Role, parts: Parts = _NO_PARTS, network: str = ""
 ) -> tuple[Answer, ...]:
-    """What the side `role` hears: an answer for each of its raw messages that the outcome concerns.
+    """Build the answers to side `role`: one for each of its raw messages that the outcome concerns.
 
-    network: its id, without which funds have no UTI.
+    network: the network's id, without which funds have no UTI.
     """
     if isinstance(outcome, Result):
         if outcome.alleged is not None and outcome.alleged.to is role:
@@ -189,10 +189,10 @@ def answers(
 
 
 def overheard(result: Result, role: Role, network: str = "") -> Answer:
-    """What a third party of the side `role` hears, such as a trust bank: how a trade stands, with its funds.
+    """Build the drop copy of a result for a third party of side `role`, such as a trust bank.
 
-    It has sent nothing that could be answered, so it hears of what its side has said or, where that has said
-    nothing, of what the other side has: of trades and figures, if there are any, not of words about them.
+    The third party has sent nothing to answer, so the copy refers to its side's messages or, without any, to
+    the counterparty's. Messages that state trades and figures are preferred to responses.
     """
     resting = (*result.block.sources, *(s for f in result.funds for s in f.sources), *result.cancellations)
     stated = [source for source in resting if source.kind in _STATING] or resting
@@ -204,7 +204,7 @@ def overheard(result: Result, role: Role, network: str = "") -> Answer:
 
 
 def _identified(answer: Answer, result: Result, network: str) -> Answer:
-    """With the UTI of each fund, once the trade has both sides."""
+    """Add each fund's UTI, once the trade has both sides."""
     if not network or not answer.funds:
         return answer
     named = (fund.model_copy(update={"uti": uti_of(result, fund.account, network)}) for fund in answer.funds)
@@ -226,9 +226,9 @@ def _of_entry(outcome: Receipt | Rejection) -> Answer:
 
 
 def _of_result(result: Result, role: Role, parts: Parts) -> tuple[Answer, ...]:
-    """One answer per raw message of `role`, each with the funds that rest on it; by first mention.
+    """Build one answer per raw message of `role`, with its funds, in order of first mention.
 
-    One that speaks of a part hears of that alone, and nothing where nothing is new in it.
+    A message that covers only some funds is answered about those, and only if one has changed.
     """
     sources: dict[str, dict[Source, None]] = {}
     funds: dict[str, list[FundState]] = {}
@@ -258,7 +258,7 @@ def _of_message(
     *,
     part: tuple[FundState, ...] | None = None,
 ) -> Answer:
-    """calculated: what the rules make of each fund, in words. part: as `Parts` has it; None else."""
+    """Build one answer. calculated: each fund's calculation as text. part: as in `Parts`, or None."""
     whole = part is None and any(source in result.block.sources for source in said)
     standing = [*funds, *(part or ())]
     cancelling = _is_taking_back(result, said)
@@ -292,13 +292,13 @@ def _of_message(
 
 
 def _is_taking_back(result: Result, said: tuple[Source, ...]) -> bool:
-    """Whether a message takes something back, and says no more than what is left of the block."""
+    """Return whether a message cancels something and states at most the remaining block."""
     left = [source for source in said if source not in result.cancellations]
     return len(left) < len(said) and all(source.kind is Kind.EXECUTION_NOTICE for source in left)
 
 
 def _references(sources: Iterable[Source], role: Role) -> tuple[Reference, ...]:
-    """Those that the other side's messages go by, its answers last: many have no reference of their own."""
+    """List the references of the counterparty's messages, responses last: many have none of their own."""
     theirs = sorted([source for source in sources if source.author is not role], key=_is_answer)
     return tuple({source.reference: None for source in theirs})
 
@@ -310,9 +310,9 @@ def _is_answer(source: Source) -> bool:
 def _calculated(
     result: Result, funds: tuple[FundAnswer, ...], answer: str, *, whole: bool
 ) -> Iterator[FundCalculation]:
-    """Calculated figures with their working, of all funds or, to a message about some, of these.
+    """Yield the calculated figures and working of all funds, or of those that the message covers.
 
-    A fund may stand several times, at several prices.
+    A fund may appear several times, at different prices.
     """
     if result.calculation is None:
         return
@@ -329,7 +329,7 @@ def _calculated(
 
 
 def _alleged(result: Result, alleged: Allegement) -> Answer:
-    """What the side hears that has said nothing: its only answer that is not to a message of its own."""
+    """Build the allegement for the side that has sent nothing: it answers no message of that side."""
     return Answer(
         id=f"{result.id}-a",
         outcome=result.id,
@@ -345,7 +345,7 @@ def _alleged(result: Result, alleged: Allegement) -> Answer:
 
 
 def _fund_answer(fund: FundState, role: Role, result: Result, calculated: list[str]) -> FundAnswer:
-    """calculated: what the rules make of it, in words."""
+    """Build one fund's status. calculated: its calculation as text."""
     own = fund.broker_reference if role is Role.BROKER else fund.investor_reference
     theirs = _references(fund.sources, role)
     if not (fund.differences or fund.unaffirmed or fund.awaits or calculated):  # as most are
@@ -377,7 +377,7 @@ def _fund_answer(fund: FundState, role: Role, result: Result, calculated: list[s
 def _japanese(
     result: Result, role: Role, differences: tuple[Difference, ...], funds: tuple[FundAnswer, ...]
 ) -> str:
-    """The text with what differs, and why, in Japanese; empty where nothing does."""
+    """Format the differences and their causes in Japanese; empty if there are none."""
     if not any(d.explanation_ja for d in differences) and not any(fund.text_ja for fund in funds):
         return ""
     told = [(fund.account.code, fund.text_ja or fund.text) for fund in funds]

@@ -1,4 +1,4 @@
-"""The status that a side hears for one of its messages, from how the trade and the funds stand."""
+"""Derives the status reported for one message from the state of its trade and funds."""
 
 from enum import StrEnum
 
@@ -8,7 +8,7 @@ from canonical.result import Status as ComponentStatus
 
 
 class AnswerStatus(StrEnum):
-    """What the sender learns, first to last."""
+    """The status reported to the sender of a message, in the order of a trade's life."""
 
     RECEIVED = "received"
     REFUSED = "refused"
@@ -18,7 +18,7 @@ class AnswerStatus(StrEnum):
     MATCHED = "matched"
     WITHIN_TOLERANCE = "within_tolerance"  # matched, though not every figure is equal
     UNMATCHED = "unmatched"  # no counterpart (any more)
-    ALLEGED = "alleged"  # the other side has said something to which this one has said nothing
+    ALLEGED = "alleged"  # the counterparty has submitted a trade, and this side has not
     CANCELLED = "cancelled"
     CANCEL_REQUESTED = "cancel_requested"  # after match agreed: it waits for the other side's consent
     CANCEL_ASKED = "cancel_asked"  # the other side waits for this side's consent
@@ -26,11 +26,11 @@ class AnswerStatus(StrEnum):
     AMEND_ASKED = "amend_asked"
     CANCEL_REFUSED = "cancel_refused"  # the other side does not consent: the trade stays as it was agreed
     AMEND_REFUSED = "amend_refused"
-    CALCULATED = "calculated"  # asked for: what the agreed rules make of the trade
+    CALCULATED = "calculated"  # the response to a calculation request
 
 
 ALL_REFUSED = "all of it is refused"
-"""How a word begins that refuses a split as a whole, in a format that has such a word (FIX 87=1)."""
+"""The prefix of a text that rejects a whole allocation, in formats that can (FIX 87=1)."""
 
 _TRADE_ANSWER = {
     TradeStatus.UNMATCHED: AnswerStatus.UNMATCHED,
@@ -43,7 +43,7 @@ _TRADE_ANSWER = {
 
 
 def status_of(result: Result, role: Role, funds: list[FundState], *, whole: bool) -> AnswerStatus:
-    """A message about the block has the trade's status; one about single funds has theirs."""
+    """Return a message's status: the trade's if it covers the block (`whole`), else that of its funds."""
     if result.requests:
         return AnswerStatus.CALCULATED
     if result.change is not None and (status := _of_change(result.change, role)) is not None:
@@ -69,7 +69,7 @@ def status_of(result: Result, role: Role, funds: list[FundState], *, whole: bool
 
 
 def _is_refused_with_all(fund: FundState) -> bool:
-    """Whether the other side has refused the whole split, and this fund with it."""
+    """Return whether the counterparty rejected this fund as part of the whole allocation."""
     return any(
         ALL_REFUSED in (d.broker[: len(ALL_REFUSED)], d.investor[: len(ALL_REFUSED)])
         for d in fund.differences
@@ -82,10 +82,10 @@ _CHANGE_ANSWER = {
     (False, True): (AnswerStatus.AMEND_REQUESTED, AnswerStatus.AMEND_REFUSED),
     (False, False): (AnswerStatus.AMEND_ASKED, None),
 }
-"""By whether all is to be cancelled, and whether the side asks itself: while it waits, and once refused."""
+"""The statuses while pending and once rejected, by (is a full cancellation, is the requester)."""
 
 
 def _of_change(change: ChangeState, role: Role) -> AnswerStatus | None:
-    """What a side hears of a change after match agreed; None where the trade's own status says it."""
+    """Return a side's status for a change after match agreed; None if the trade's status applies."""
     waiting, refused = _CHANGE_ANSWER[change.cancels, role is change.by]
     return refused if change.refused else waiting

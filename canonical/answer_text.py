@@ -1,4 +1,4 @@
-"""What answers say in words, for the text fields that every format has."""
+"""Formats the free text of answers, for the text fields that every format has."""
 
 from collections.abc import Iterable, Iterator
 from datetime import time
@@ -20,13 +20,13 @@ _WORD_CHARACTERS_MAX = 64  # the longest reference; figures are shorter
 
 
 def unaffirmed_text(differences: tuple[Difference, ...], *, japanese: bool = False) -> str:
-    """What keeps the agreed rules from affirming a fund; empty where nothing does."""
+    """Format the differences that prevent a fund's automatic affirmation; empty if there are none."""
     text = difference_text(differences, japanese=japanese)
     return f"not affirmed by the rules: {text}" if text else ""
 
 
 def problem_text(problems: tuple[Problem, ...]) -> str:
-    """The problems in words."""
+    """Format the problems of a rejected message as one text."""
     parts = [
         (f"{p.field}: " if p.field else "") + p.text + (f" (was: {p.value})" if p.value else "")
         for p in problems
@@ -35,7 +35,7 @@ def problem_text(problems: tuple[Problem, ...]) -> str:
 
 
 def figures_text(fund: FundFigures) -> str:
-    """What the agreed rules make of a fund: "by the rules: gross 28455000, … net 28486300"."""
+    """Format a fund's calculated figures: "by the rules: gross 28455000, … net 28486300"."""
     amounts = {"commission": fund.commission, "consumption tax": fund.consumption_tax}
     amounts |= {fee.kind.value: fee.charge for fee in fund.fees}
     amounts |= {"accrued interest": fund.accrued} if fund.accrued is not None else {}
@@ -45,13 +45,13 @@ def figures_text(fund: FundFigures) -> str:
 
 
 def worked_out(calculation: Calculation) -> Iterable[tuple[FundFigures, Working]]:
-    """Each fund's figures with the steps to them."""
+    """Pair each fund's calculated figures with the steps that produced them."""
     funds = calculation.funds
     return zip(funds, steps_of_funds(calculation.working, [fund.account for fund in funds]), strict=True)
 
 
 def calculated_texts(result: Result) -> dict[FundAccount, list[str]]:
-    """What the rules make of each fund, where that is told; with the working for a side that has asked."""
+    """Format each fund's calculated figures, if any, with the working if a side requested it."""
     found: dict[FundAccount, list[str]] = {}
     for fund, steps in worked_out(result.calculation) if result.calculation is not None else ():
         working = [working_text(steps)] if result.requests else []
@@ -60,7 +60,7 @@ def calculated_texts(result: Result) -> dict[FundAccount, list[str]]:
 
 
 def working_text(steps: Iterable[Step]) -> str:
-    """How figures come about: "gross 100 = 20 x 5 (down); commission 1 = 100 x 0.01 (down)"."""
+    """Format calculation steps: "gross 100 = 20 x 5 (down); commission 1 = 100 x 0.01 (down)"."""
     return SEPARATOR.join(map(_step_text, steps))
 
 
@@ -71,7 +71,7 @@ def _step_text(step: Step) -> str:
 
 
 def change_text(result: Result, role: Role) -> str:
-    """A change after match agreed in words, with the references that it goes by."""
+    """Describe a change requested after match agreed, with its references."""
     change = result.change
     assert change is not None, "only a change is told so"
     what = "cancel" if change.cancels else "amend"
@@ -91,7 +91,7 @@ def result_text(
     *,
     japanese: bool = False,
 ) -> str:
-    """A result in words, as a side hears it. funds: their codes, with what is to be said of each."""
+    """Describe a result to one side. funds: pairs of a fund's code and its text."""
     parts = [_standing(result)]
     if _is_unlike(result):
         parts.append("it stands as it was agreed before; these figures are unlike it")
@@ -130,19 +130,19 @@ def _counted(result: Result) -> Iterator[str]:
 
 
 def _is_unlike(result: Result) -> bool:
-    """Whether a side has stated something else after it had affirmed."""
+    """Return whether a side has stated different figures after it had affirmed."""
     statuses = (result.block.status, *(fund.status for fund in result.funds))
     return result.status is TradeStatus.MATCH_AGREED and Status.MISMATCHED in statuses
 
 
 def awaited_text(of: Awaited, until: time | None = None) -> str:
-    """Whose word alone is missing, and by when."""
+    """Describe whose affirmation is still missing, and its deadline."""
     by = f" until {until:%H:%M}" if until is not None else ""
     return f"it waits for the {of.replace('_', ' ')}'s affirmation{by}"
 
 
 def alleged_text(result: Result, alleged: Allegement) -> str:
-    """What waits: "the broker waits for your word on: buy 300 JP3633400001 at 2845.5 JPY; common T1"."""
+    """Describe an alleged trade to the side that has not submitted it yet."""
     other, terms = Role.BROKER if alleged.to is Role.INVESTOR else Role.INVESTOR, result.terms
     name = terms.instrument.isin or terms.instrument.japan_code or ""
     what = f"{terms.side.value} {name}"

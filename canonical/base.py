@@ -1,4 +1,4 @@
-"""What every canonical class builds on: frozen, closed, without surprises."""
+"""The base classes of the canonical model: immutable values with a closed set of fields."""
 
 from collections.abc import Mapping
 from enum import StrEnum
@@ -10,20 +10,20 @@ from pydantic.fields import FieldInfo
 from pydantic_core import CoreSchema, SchemaSerializer, SchemaValidator, core_schema
 
 WHOLE_NUMBER_MAX = 2**53 - 1
-"""Of numbers from outside that are no quantities: every reader of JSON holds it exactly (RFC 8259, 6)."""
+"""The largest integer accepted outside quantities: every JSON reader holds it exactly (RFC 8259, 6)."""
 
 
 class Term(StrEnum):
-    """A word of a closed list. It is written very often: its value is got without detours."""
+    """A string enumeration that is fast to serialise."""
 
     @property
     def value(self) -> str:
-        """The word itself."""
+        """The member's string, without the overhead of Enum's descriptor."""
         return self._value_
 
     @classmethod
     def __get_pydantic_core_schema__(cls, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
-        """It is written as the text that it is, and not asked for its value as other enumerations are."""
+        """Serialise a member as a plain string, without looking up its value."""
         schema = handler(source)
         inner: Any = schema
         inner["serialization"] = core_schema.simple_ser_schema("str")
@@ -31,7 +31,7 @@ class Term(StrEnum):
 
 
 def in_order(schema: CoreSchema) -> CoreSchema:
-    """The schema of a class whose instances are read and written in code point order of their fields."""
+    """Sort the fields of a class's schema by code point, the order of the canonical encoding."""
     inner: Any = schema
     while inner["type"] not in ("model-fields", "dataclass-args"):
         if inner["type"] == "dataclass":
@@ -46,12 +46,12 @@ def in_order(schema: CoreSchema) -> CoreSchema:
 
 @dataclass_transform(kw_only_default=True, frozen_default=True)
 class Canonical:
-    """An immutable value with a closed set of fields, those without a value being None.
+    """An immutable value with a closed set of fields; a field without a value is None.
 
-    Each class that builds on it is a dataclass that pydantic validates when it is made, and writes in the one
-    byte form without sorting anything (canonical/encoding.py). It is no BaseModel, since hundreds are read,
-    asked and compared for each message: that costs a dataclass half as much or less. What is used of a
-    BaseModel's methods it has under the same names.
+    Each subclass is a dataclass that pydantic validates on construction, and serialises in the canonical
+    encoding without sorting (canonical/encoding.py). It is not a BaseModel because hundreds are read and
+    compared for each message, which costs a dataclass half as much or less. It offers the BaseModel methods
+    that are needed under the same names.
     """
 
     __pydantic_config__: ClassVar[ConfigDict] = ConfigDict(extra="forbid", str_max_length=4096)
@@ -72,32 +72,32 @@ class Canonical:
 
     @classmethod
     def model_validate(cls, value: Any) -> Self:
-        """The value that a mapping or an instance says. Raises pydantic's ValidationError."""
+        """Validate a mapping or an instance. Raises pydantic's ValidationError."""
         made: Self = cls.__pydantic_validator__.validate_python(value)
         return made
 
     @classmethod
     def model_validate_json(cls, raw: str | bytes) -> Self:
-        """The value that a JSON text says. Raises pydantic's ValidationError."""
+        """Parse and validate a JSON text. Raises pydantic's ValidationError."""
         made: Self = cls.__pydantic_validator__.validate_json(raw)
         return made
 
     def model_copy(self, *, update: Mapping[str, Any] | None = None) -> Self:
-        """The same with other values of some fields, which are not validated."""
+        """Return a copy with some fields replaced, without validating them."""
         copied = object.__new__(type(self))
         copied.__dict__.update(self.__dict__)
         copied.__dict__.update(update or {})
         return copied
 
     def model_dump(self, **options: Any) -> dict[str, Any]:
-        """The fields by name, nested ones too. options: those of pydantic's SchemaSerializer.to_python."""
+        """Return the fields as nested dicts. options: those of pydantic's SchemaSerializer.to_python."""
         fields: dict[str, Any] = self.__pydantic_serializer__.to_python(self, **options)
         return fields
 
     def model_dump_json(self, **options: Any) -> str:
-        """The same as JSON. options: those of pydantic's SchemaSerializer.to_json."""
+        """Return the fields as JSON. options: those of pydantic's SchemaSerializer.to_json."""
         return self.__pydantic_serializer__.to_json(self, **options).decode()
 
 
 Model = BaseModel | Canonical
-"""Whatever pydantic validates and writes."""
+"""Any object that pydantic validates and serialises."""

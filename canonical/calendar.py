@@ -1,4 +1,4 @@
-"""Business days: the days on which a market settles, as far as somebody has said which those are."""
+"""Business-day calendars: the days on which a market settles, within a known date range."""
 
 from bisect import bisect_left
 from datetime import date, timedelta
@@ -16,10 +16,10 @@ _DAY = timedelta(days=1)
 
 
 class Calendar(Canonical):
-    """The business days of one market, from `first` to `last`, both included: weekdays but for `closed`.
+    """The business days of one market from `first` to `last` inclusive: all weekdays except `closed`.
 
-    closed: days from Monday to Friday on which it does not settle, rising. What lies outside of first and
-    last is not known: it is told as a problem, and never taken for open.
+    closed: the weekdays on which it does not settle, ascending. A day outside the range is unknown: it is
+    reported as a problem, never assumed open.
     """
 
     name: Code
@@ -43,11 +43,11 @@ class Calendar(Canonical):
         return self
 
     def closed_between(self, after: date, last: date) -> tuple[date, ...]:
-        """The closed days after a day, up to another one."""
+        """Return the holidays after `after`, up to and including `last`."""
         return tuple(day for day in self.closed if after < day <= last)
 
     def covers(self, day: date) -> bool:
-        """Whether it is known if `day` is a business day."""
+        """Return whether `day` lies within the calendar's range."""
         return self.first <= day <= self.last
 
     def is_open(self, day: date) -> bool:
@@ -81,5 +81,5 @@ class Calendar(Canonical):
 
 
 def calendar_named(calendars: tuple[Calendar, ...], name: str) -> Calendar | None:
-    """The calendar of a market, of those that are known."""
+    """Find a calendar by name; None if there is none."""
     return next((calendar for calendar in calendars if calendar.name == name), None)

@@ -1,4 +1,4 @@
-"""What a difference is in Japanese words, where there is no more to say of it than the two values."""
+"""Describes a difference in Japanese when only its two values are known."""
 
 from typing import NamedTuple
 
@@ -13,7 +13,7 @@ from canonical.settlement.would_fail import knows_best
 
 
 class SideNames(NamedTuple):
-    """What the two are called whose figures differ, the broker's side first."""
+    """The names of the two parties whose figures differ, the broker's side first."""
 
     english: Names
     japanese: Names
@@ -28,7 +28,7 @@ _NAMES = {
 
 
 def names_of(difference: Difference) -> SideNames:
-    """Who has stated the figures or refused them, or is spoken for by the shared calculation."""
+    """Return the names of a difference's parties, which may be a trust bank or the shared calculation."""
     if difference.refused_by is not None:
         return _TRUST_BANK
     return _NAMES[difference.calculated_for]

@@ -1,4 +1,4 @@
-"""What a difference is in words: both figures, and why they are unlike."""
+"""Describes a difference: both values, and the cause."""
 
 from canonical.amounts import FeeKind
 from canonical.diagnosis.cause import Cause, Diagnosis, Kind
@@ -11,14 +11,14 @@ from canonical.settlement.would_fail import knows_best
 
 
 def difference_text(differences: tuple[Difference, ...], *, japanese: bool = False) -> str:
-    """The differences in words: "commission: broker 56910, investor 56900", each with why, if known."""
+    """Format differences as "commission: broker 56910, investor 56900", each with its cause if known."""
     return "; ".join(_in_words(difference, japanese=japanese) for difference in differences)
 
 
 def explained(
     differences: tuple[Difference, ...], diagnosis: Diagnosis | None, account: str | None
 ) -> tuple[Difference, ...]:
-    """The differences with why they are there. account: of a fund; None for the block."""
+    """Add the diagnosed explanation to each difference. account: the fund's code; None for the block."""
     return tuple(_explained(each, diagnosis, account) for each in differences)
 
 
@@ -41,7 +41,7 @@ _SAID = (Kind.STATED, Kind.NOT_COMPUTED)  # both values say it all
 
 
 def _narrowed(cause: Cause, difference: Difference, account: str | None) -> Cause:
-    """A cause as it is told of one fund, with the figures of that one; an exchange has more than one."""
+    """Restrict a cause to one fund and its figures; figures swapped between funds stay as they are."""
     if cause.kind is Kind.EXCHANGED:
         return cause
     figures = [

@@ -1,8 +1,8 @@
-"""The one byte form of canonical objects, and its digest.
+"""The canonical encoding (byte form) of canonical objects, and its digest.
 
 JSON, UTF-8, object keys in code point order, no spaces, absent values left out, decimals as text without
-exponent or trailing zeros: two equal objects have equal bytes, in any language. Members of objects are
-sorted and numbers are never JSON floats, as in the JSON Canonicalization Scheme (RFC 8785, section 3.2).
+exponent or trailing zeros: two equal objects have equal bytes, in any language. Members of objects are sorted
+and numbers are never JSON floats, as in the JSON Canonicalization Scheme (RFC 8785, section 3.2).
 """
 
 import hashlib
@@ -18,7 +18,7 @@ Decoded = TypeVar("Decoded")
 
 
 def canonical_bytes(value: Model, *without: str) -> bytes:
-    """The byte form of `value`; of a canonical one that of all but some fields, if need be."""
+    """Encode `value` canonically. without: fields to omit, for classes that need no sorting."""
     if _is_sorted(type(value)):  # type: ignore[arg-type] # mypy takes the classes for unhashable
         return value.__pydantic_serializer__.to_json(value, exclude_none=True, exclude=set(without) or None)
     assert not without, "what is to be sorted is written whole"
@@ -27,20 +27,20 @@ def canonical_bytes(value: Model, *without: str) -> bytes:
 
 
 def digest(value: Model) -> str:
-    """SHA-256 of the byte form, 64 hexadecimal digits, separated by domain from other digests."""
+    """Return the domain-separated SHA-256 of the canonical encoding, as 64 hexadecimal digits."""
     return digest_of_bytes(canonical_bytes(value))
 
 
 def digest_of_bytes(raw: bytes) -> str:
-    """`digest` of the object whose byte form is `raw`."""
+    """Return the `digest` of an object that is already encoded."""
     return hashlib.sha256(b"yakujo canonical 1\n" + raw).hexdigest()
 
 
 def from_canonical_bytes(adapter: TypeAdapter[Decoded], raw: bytes) -> Decoded:
-    """Read `raw` back and check that it is the one byte form of what it says.
+    """Decode `raw`, and check that it is the canonical encoding of the result.
 
-    Raises ValueError where it is not (pydantic's ValidationError is one): another node wrote something
-    that no node of ours writes.
+    Raises ValueError if not (pydantic's ValidationError is one): another node has written bytes that no
+    correct node writes.
     """
     value = adapter.validate_json(raw, strict=True)
     if not isinstance(value, Model) or canonical_bytes(value) != raw:

@@ -1,4 +1,4 @@
-"""Answers that are not final: they say so in every text, under an id of their own."""
+"""Marks answers as provisional or withdrawn, in every text and in their id."""
 
 from canonical.answer import ID_CHARACTERS_MAX, Answer, Finality, FundAnswer
 from canonical.answer_text import shortened_text
@@ -17,10 +17,10 @@ _WORDS_JA = {
 
 
 def with_finality(answer: Answer, finality: Finality) -> Answer:
-    """A final `answer` as one of this finality, under an id of its own.
+    """Return a copy of a final answer marked provisional or withdrawn, under its own id.
 
-    What is confirmed later is confirmed by the final answer itself, so that stays as it is. The others say in
-    every text what they are, and their status: a format's code for it may have to give way.
+    A final answer is returned unchanged: it later serves as the confirmation. The others state their finality
+    and status in every text, because a format may have to use its status code for the finality.
     """
     assert answer.finality is Finality.FINAL, f"{answer.id} has been made {answer.finality} before"
     if finality is Finality.FINAL:

@@ -1,10 +1,10 @@
-"""What one side hears of the other's messages, where each speaks before it hears.
+"""Decides which of the counterparty's messages a side may see, if each must state its amounts first.
 
-    copies(before, decision, submission, said)     what an entry lets each side hear, also of earlier messages
-    unheard_of(view, message)                      of which funds the other side does not know the money yet
+    copies(before, decision, submission, said)     the messages, also earlier ones, that an entry discloses
+    unheard_of(view, message)                      the funds whose amounts are still withheld
     waits(view, message)                           whether there are any
 
-What waits, matching/4 decides (`Heard`); all that tells a side anything asks it. Without it nothing waits.
+matching/4 records the disclosures (`Heard`), and all reports follow it. Earlier versions withhold nothing.
 """
 
 from collections.abc import Callable, Iterator
@@ -31,7 +31,7 @@ from canonical.trade import Allocation
 
 WithMoney = Confirmation | InvestorCalculation
 Said = Callable[[str], tuple[Message, ...]]
-"""Gives what a raw message has said, by its digest."""
+"""A lookup of the canonical messages in a raw message, by its digest."""
 
 _AT_ONCE = {
     Kind.CONFIRMATION: Kind.EXECUTION_NOTICE,
@@ -40,7 +40,7 @@ _AT_ONCE = {
 
 
 class Copied(NamedTuple):
-    """Messages that a side hears together. source: of the raw message that said them."""
+    """Messages copied to one side together. source: the digest of their raw message."""
 
     to: Role
     messages: tuple[Message, ...]
@@ -48,7 +48,7 @@ class Copied(NamedTuple):
 
 
 def copies(before: View, decision: Decision, submission: Submission, said: Said) -> Iterator[Copied]:
-    """What each side hears because of an accepted entry. before: the state that it was applied to."""
+    """Yield the messages that an accepted entry discloses to each side. before: the state before it."""
 
     def after(key: str) -> Canonical | None:
         return decision.changes[key] if key in decision.changes else before(key)
@@ -62,9 +62,9 @@ def copies(before: View, decision: Decision, submission: Submission, said: Said)
 
 
 def unheard_of(view: View, message: Message, reference: str = "") -> OfAccount:
-    """Of which accounts of an accepted message the other side does not know the money yet.
+    """Return a predicate for the accounts of an accepted message whose amounts are still withheld.
 
-    reference: of another one of this kind and author, instead.
+    reference: selects another message of the same kind and author instead.
     """
     if not isinstance(message, WithMoney):
         return lambda _: False
@@ -75,23 +75,23 @@ def unheard_of(view: View, message: Message, reference: str = "") -> OfAccount:
 
 
 def waits(view: View, message: Message) -> bool:
-    """Whether the other side does not know all of an accepted message yet."""
+    """Return whether any amounts of an accepted message are still withheld from the counterparty."""
     is_unheard = unheard_of(view, message)
     return isinstance(message, WithMoney) and any(is_unheard(account_key(f.account)) for f in message.funds)
 
 
 def without_money(values: Values) -> Values:
-    """A fund's figures as the other side knows them at once."""
+    """Return a fund's values without the amounts: the part that is disclosed at once."""
     return {name: value for name, value in values.items() if name not in MONEY}
 
 
 def _half_of(key: str) -> str:
-    """Where the half lies of which a key has what was heard."""
+    """Return the key of the `Half` that a `Heard` key belongs to."""
     return key.rpartition("/")[0]
 
 
 def _of_entry(before: View, after: View, submission: Submission, to: Role) -> Iterator[Copied]:
-    """Its own messages, as far as the other side may know them."""
+    """Yield the entry's own messages, as far as they may be disclosed."""
     together: list[Message] = []
     parts: list[Message] = []
     kinds = [message.kind for message in submission.messages]
@@ -114,7 +114,7 @@ def _not(is_so: OfAccount) -> OfAccount:
 def _since_now(
     before: Canonical | None, now: Heard, half: Canonical | None, submission: Submission, said: Said
 ) -> Iterator[Copied]:
-    """What the other side may know from now on of the messages that a half had stated before."""
+    """Yield the newly disclosed parts of one side's earlier messages."""
     assert isinstance(half, Half), "it is there as long as something is heard of it"
     known = before.accounts if isinstance(before, Heard) else ()
     news = frozenset(now.accounts) - frozenset(known)
@@ -132,7 +132,7 @@ def _since_now(
 
 
 def _as_news(before: View, message: Message) -> Message:
-    """A message that replaces one of which the other side has not heard the money is a new one to it."""
+    """Drop `replaces` if the counterparty never saw the amounts of the replaced message."""
     if message.replaces is None or not isinstance(message, WithMoney):
         return message
     waited = unheard_of(before, message, message.replaces)
@@ -141,7 +141,7 @@ def _as_news(before: View, message: Message) -> Message:
 
 
 def _at_once(message: WithMoney) -> Message:
-    """What is known at once of a message whose money waits."""
+    """Build the message without amounts that is disclosed while the amounts are withheld."""
     names = ("reference", "broker", "investor", "replaces", "links", "terms", "block")
     said = {name: getattr(message, name) for name in names}
     if isinstance(message, Confirmation):
@@ -162,7 +162,7 @@ def _at_once(message: WithMoney) -> Message:
 
 
 def _parts_of(message: WithMoney, is_meant: OfAccount) -> Iterator[WithMoney]:
-    """A message as one for each fund that is meant, by the names that its parts have; whole where all are."""
+    """Yield a message per selected fund, under its part reference; the whole message if all are selected."""
     meant = [(n, fund) for n, fund in enumerate(message.funds, 1) if is_meant(account_key(fund.account))]
     if len(meant) == len(message.funds):
         yield message

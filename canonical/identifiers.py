@@ -86,7 +86,7 @@ def _remark(value: str) -> str:
 
 
 VISIBLE = AfterValidator(_visible)
-"""Of text that people read: it has one line, and nothing that a screen would obey."""
+"""The validator of displayed text: one line, without control or invisible characters."""
 
 Lei = Annotated[str, AfterValidator(_lei)]
 Bic = Annotated[str, AfterValidator(_bic)]
@@ -98,10 +98,7 @@ Remarks = Annotated[str, Field(min_length=1, max_length=REMARK_CHARACTERS_MAX), 
 
 
 def short_form(identifier: str) -> str:
-    """What stands for an identifier where a format has less room: so many hexadecimal digits of its SHA-256.
-
-    The same identifier always has the same.
-    """
+    """Hash an identifier to 32 hexadecimal digits of its SHA-256, for formats with short fields."""
     return hashlib.sha256(identifier.encode()).hexdigest()[:SHORT_CHARACTERS]
 
 
@@ -140,7 +137,7 @@ class Instrument(Canonical):
 
 
 class AccountScheme(Term):
-    """Who gives a fund account its code. FIX 661 and ISO 20022 proprietary issuers."""
+    """The issuer of a fund account's code. FIX 661 and ISO 20022 proprietary issuers."""
 
     BIC = "bic"
     JASDEC = "jasdec"  # common fund code
@@ -157,7 +154,7 @@ class FundAccount(Canonical):
 
 
 class LinkKind(Term):
-    """What a reference refers to, so that only like is joined with like."""
+    """The type of a linking reference: only references of the same type pair messages."""
 
     CLIENT_ORDER = "client_order"  # the investor's order: FIX 11, ISO ClntOrdrLkId
     BROKER_ORDER = "broker_order"  # the broker's order: FIX 37
@@ -168,7 +165,7 @@ class LinkKind(Term):
 
 
 class Link(Canonical):
-    """A reference to something that this message belongs with."""
+    """A typed reference, such as an order id, by which a message is paired with the counterparty's."""
 
     kind: LinkKind
     value: Reference

@@ -1,10 +1,10 @@
-"""Markets: where securities settle, with the clock, the business days, the deadlines and what a trade needs.
+"""Markets: each has a clock, business days, deadlines, settlement cycles and required trade details.
 
-    market_of(markets, terms) -> Market | None             the one that a trade belongs to
-    market_for(markets, isin, trade_date)                  the same where not all terms are known
+    market_of(markets, terms) -> Market | None             the market that a trade belongs to
+    market_for(markets, isin, trade_date)                  the same from ISIN and trade date alone
 
-A market is master data that a network's members vote on. Contracts go by the clock that stands in it: time
-zones that are installed on machines differ.
+A market is master data that a network's members vote on. Contracts use the UTC offsets stored in it, because
+the time zone data installed on machines differs.
 """
 
 from bisect import bisect_right
@@ -39,7 +39,7 @@ DETAILS = (
         )
     ),
 )
-"""What a market can ask a trade to say, beside what every trade has."""
+"""The optional details of a trade that a market can require."""
 
 _USUAL = Settlement()
 
@@ -56,7 +56,7 @@ def _known(name: str) -> str:
 
 
 class ClockChange(Canonical):
-    """From a moment on, by UTC, a market's clock is so many minutes ahead of UTC."""
+    """A change of a market's UTC offset. day, at: when, in UTC. minutes: the new offset."""
 
     day: date
     at: time
@@ -64,30 +64,30 @@ class ClockChange(Canonical):
 
     @property
     def moment(self) -> datetime:
-        """When the clock changes."""
+        """The time of the change, in UTC."""
         return datetime.combine(self.day, self.at, UTC)
 
 
 class ShortDay(Canonical):
-    """A day on which a market closes early: its deadlines."""
+    """A day on which a market closes early, with its deadlines."""
 
     day: date
     remind_at: Annotated[tuple[time, ...], Field(max_length=DEADLINES_MAX)]
 
 
 class Cycle(Canonical):
-    """Trades from a date on settle so many business days later."""
+    """A settlement cycle: trades from `since` on settle `days` business days later."""
 
     since: date
     days: Annotated[int, Field(ge=0, le=SETTLEMENT_DAYS_MAX)]
 
 
 class Market(Canonical):
-    """A market, for trades from a date on.
+    """One version of a market, for trades from a date on.
 
-    securities: how their ISINs begin. time_zone: as people call the clock; clock: its changes, rising.
-    remind_at: the deadlines of a trade date, by that clock. calendar: the name of the business days. cycles:
-    rising. needs: details of DETAILS that a trade has to say.
+    securities: its ISIN prefixes. time_zone: the clock's display name; clock: its changes, ascending.
+    remind_at: the deadlines of a trade date, by that clock. calendar: the name of its business-day calendar.
+    cycles: ascending. needs: the DETAILS that a trade must state.
     """
 
     name: Code
@@ -123,13 +123,13 @@ class Market(Canonical):
         return self
 
     def on_its_clock(self, moment: datetime) -> datetime:
-        """An aware moment, as this market's clock shows it."""
+        """Convert an aware datetime to this market's local time."""
         place = bisect_right([change.moment for change in self.clock], moment)
         ahead = self.clock[max(place, 1) - 1].minutes
         return moment.astimezone(timezone(timedelta(minutes=ahead)))
 
     def moment_of(self, day: date, at: time) -> datetime:
-        """When this market's clock shows a time on a day; the later one where it does twice."""
+        """Return the aware datetime of a local day and time; the later one if it occurs twice."""
         first, *later = self.clock
         for change in reversed(later):
             moment = datetime.combine(day, at, timezone(timedelta(minutes=change.minutes)))
@@ -138,7 +138,7 @@ class Market(Canonical):
         return datetime.combine(day, at, timezone(timedelta(minutes=first.minutes)))
 
     def deadlines_on(self, day: date, calendars: tuple[Calendar, ...]) -> Deadlines:
-        """Those of a trade date. On a day on which the market is closed, what is open is told at once."""
+        """Return a trade date's deadlines. If the market is closed, trades are alleged at once."""
         calendar = calendar_named(calendars, self.calendar)
         if calendar is not None and calendar.covers(day) and not calendar.is_open(day):
             return Deadlines(allege_at_once=True)
@@ -146,15 +146,15 @@ class Market(Canonical):
         return Deadlines(remind_at=self.remind_at if short is None else short)
 
     def settlement_days(self, day: date) -> int:
-        """After how many business days a trade of a date settles."""
+        """Return the number of business days from a trade date to settlement."""
         return next(cycle.days for cycle in reversed(self.cycles) if cycle.since <= day)
 
     def rules_on(self, day: date, rules: Rules, calendars: tuple[Calendar, ...]) -> Rules:
-        """The rules of two sides for what they trade here on a day.
+        """Complete a relationship's rules with this market's deadlines and settlement cycle.
 
-        Times that they have agreed on hold by this market's clock. Settlement days hold if they differ from
-        the usual ones and are counted by this market's calendar: what is stated and what is left out looks
-        alike in a network file.
+        Agreed deadlines apply by this market's clock. Agreed settlement days apply if they differ from the
+        default and use this market's calendar: a network file does not distinguish a stated default from an
+        omitted value.
         """
         changes: dict[str, object] = {}
         if not rules.deadlines.remind_at:
@@ -165,15 +165,15 @@ class Market(Canonical):
 
 
 def market_of(markets: Iterable[Market], terms: Terms) -> Market | None:
-    """The market that a trade belongs to; None where there is none for it."""
+    """Find the market that a trade belongs to; None if there is none."""
     isin = terms.instrument.isin
     return market_for(markets, isin, terms.trade_date) if isin is not None else None
 
 
 def market_for(markets: Iterable[Market], isin: str, day: date) -> Market | None:
-    """The market that names the beginning of an ISIN most exactly.
+    """Find the market with the longest prefix of an ISIN; None if none matches.
 
-    Of one market's versions that the trade date falls under, the last one holds. None where none fits.
+    Of a market's versions in force on the trade date, the last one applies.
     """
     holding = {market.name: market for market in markets if market.from_trade_date <= day}
     fitting = [

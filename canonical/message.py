@@ -1,7 +1,7 @@
-"""The canonical layout: one class per kind of message, joined in a discriminated union.
+"""The canonical messages: one class per kind, joined in a discriminated union.
 
-Who says what and when stands in the sequence table of docs/sequence.md. `author` names the role that may
-say it; None where either may.
+The table in docs/sequence.md shows who sends each kind, and when. `author` is the role that may send it; None
+if either may.
 """
 
 from datetime import date, time
@@ -34,7 +34,7 @@ class Role(Term):
 
 
 class Kind(Term):
-    """What a message says."""
+    """The kind of a canonical message."""
 
     EXECUTION_NOTICE = "execution_notice"
     BLOCK_RESPONSE = "block_response"
@@ -51,7 +51,7 @@ class Kind(Term):
 
 
 class Capacity(Term):
-    """For whom a broker trades (FIX 528)."""
+    """The capacity in which a broker trades (FIX 528)."""
 
     AGENCY = "agency"
     AGENT_FOR_MEMBER = "agent_for_member"
@@ -62,19 +62,19 @@ class Capacity(Term):
 
 
 class CapacityShare(Canonical):
-    """How much of what is confirmed was done in one capacity."""
+    """The part of a confirmed quantity that was traded in one capacity."""
 
     capacity: Capacity
     quantity: Quantity
 
 
 class Said(Canonical):
-    """What every message carries.
+    """The fields common to all canonical messages.
 
     reference: the author's own, unique per author and kind for ever.
-    replaces: the reference of the author's earlier message that this one takes the place of; whatever else
-    the same raw message had said goes with it.
-    links: what both sides can join their messages by.
+    replaces: the reference of the author's earlier message that this one replaces, together with all other
+    messages from the same raw message.
+    links: the identifiers by which the two sides' messages are paired.
     """
 
     author: ClassVar[Role | None] = None
@@ -88,7 +88,7 @@ class Said(Canonical):
 
 
 class ExecutionNotice(Said):
-    """Step 1: the block is done."""
+    """Step 1: the broker reports the executed block."""
 
     author = Role.BROKER
     kind: Literal[Kind.EXECUTION_NOTICE] = Kind.EXECUTION_NOTICE
@@ -97,7 +97,7 @@ class ExecutionNotice(Said):
 
 
 class BlockResponse(Said):
-    """Step 2: the investor agrees to the block or refuses it."""
+    """Step 2: the investor accepts or rejects the block."""
 
     author = Role.INVESTOR
     kind: Literal[Kind.BLOCK_RESPONSE] = Kind.BLOCK_RESPONSE
@@ -106,7 +106,7 @@ class BlockResponse(Said):
 
 
 class AllocationInstruction(Said):
-    """Step 3: the block split by fund."""
+    """Step 3: the investor allocates the block to funds."""
 
     author = Role.INVESTOR
     kind: Literal[Kind.ALLOCATION_INSTRUCTION] = Kind.ALLOCATION_INSTRUCTION
@@ -122,7 +122,7 @@ class AllocationInstruction(Said):
 
 
 class AllocationResponse(Said):
-    """Step 4: the broker takes the split or refuses it, whole or for some funds."""
+    """Step 4: the broker accepts the allocation, or rejects it in full or for some funds."""
 
     author = Role.BROKER
     kind: Literal[Kind.ALLOCATION_RESPONSE] = Kind.ALLOCATION_RESPONSE
@@ -138,7 +138,7 @@ class AllocationResponse(Said):
 
 
 class _Figures(Said):
-    """Money per fund. block: None where single funds are confirmed (FIX AK); else funds add up to it."""
+    """Amounts per fund. block: None if single funds are confirmed (FIX AK); else the funds add up to it."""
 
     terms: Terms
     block: BlockFigures | None = None
@@ -165,8 +165,8 @@ class _Figures(Said):
 class Confirmation(_Figures):
     """Step 5: the broker's figures per fund.
 
-    capacities: in which the broker has traded how much, where there are several. None too where the network
-    has not chosen matching/3 yet: nodes before it do not know the field.
+    capacities: the quantity traded in each capacity, if there are several. Always None before matching/3:
+    older nodes do not know the field.
     """
 
     author = Role.BROKER
@@ -177,16 +177,16 @@ class Confirmation(_Figures):
 
 
 class InvestorCalculation(_Figures):
-    """Step 6: the same figures as the investor computes them."""
+    """Step 6: the investor's own figures per fund."""
 
     author = Role.INVESTOR
     kind: Literal[Kind.INVESTOR_CALCULATION] = Kind.INVESTOR_CALCULATION
 
 
 class Affirmation(Said):
-    """Step 7: the investor takes the broker's figures, or not, with the reason in the remarks.
+    """Step 7: the investor affirms or rejects the broker's figures, with the reason in the remarks.
 
-    answers: the reference of the confirmation. account: the one fund meant; None for all of them.
+    answers: the reference of the confirmation. account: the one fund concerned; None for all.
     """
 
     author = Role.INVESTOR
@@ -197,10 +197,10 @@ class Affirmation(Said):
 
 
 class Cancellation(Said):
-    """Step 8: takes back the author's message with the reference `cancels`, in every kind that carries it.
+    """Step 8: cancels the author's messages of every kind that have the reference `cancels`.
 
-    account: the one fund of that message that is meant; None for all. None too where the network has not
-    chosen matching/3 yet: nodes before it do not know it.
+    account: the one fund to cancel; None for all. Always None before matching/3: older nodes do not know the
+    field.
     """
 
     kind: Literal[Kind.CANCELLATION] = Kind.CANCELLATION
@@ -209,10 +209,10 @@ class Cancellation(Said):
 
 
 class ChangeResponse(Said):
-    """Step 9: takes or refuses what the other side has asked for after match agreed.
+    """Step 9: accepts or rejects a change that the counterparty requested after match agreed.
 
-    answers: the reference of the other side's cancellation or replacement. Who takes a replacement that has
-    all figures says the same from then on.
+    answers: the reference of the counterparty's cancellation or replacement. Accepting a replacement that has
+    all figures adopts them as the author's own.
     """
 
     kind: Literal[Kind.CHANGE_RESPONSE] = Kind.CHANGE_RESPONSE
@@ -221,10 +221,10 @@ class ChangeResponse(Said):
 
 
 class CalculationRequest(Said):
-    """Step 10: asks what the agreed rules make of a trade, or takes that as the author's own figures.
+    """Step 10: requests a trade's figures by the agreed rules, or adopts them as the author's own.
 
-    about: the reference of a message about the trade, the author's own or the other side's. net: of all funds
-    together, as its author has seen it: a calculation that comes to another by now is not taken over.
+    about: the reference of either side's message about the trade. net: the total of all funds as the author
+    saw it: a calculation that now gives another total is not adopted.
     """
 
     kind: Literal[Kind.CALCULATION_REQUEST] = Kind.CALCULATION_REQUEST
@@ -243,11 +243,11 @@ class CalculationRequest(Said):
 
 
 class Reminder(Said):
-    """Step 11: a deadline has passed: what is open is to be told again. A side's node says it, no client.
+    """Step 11: a deadline has passed, so open trades are reported again. Sent by a node, not a client.
 
-    trade_date, deadline: which, by the market's clock. market: its name; None for what belongs to none, which
-    goes by the network's clock, and always before matching/4. after: where the reminder before it ended,
-    empty at first: one goes only through so many trades.
+    trade_date, deadline: by the market's clock. market: its name; None for trades without a market, which use
+    the network's clock, and always before matching/4. after: where the previous reminder ended, empty at
+    first: each covers a limited number of trades.
     """
 
     kind: Literal[Kind.REMINDER] = Kind.REMINDER
@@ -258,25 +258,25 @@ class Reminder(Said):
 
 
 class TrustBankAffirmation(Affirmation):
-    """Step 12: the investor's trust bank takes the broker's figures, or not, with the reason in the remarks.
+    """Step 12: the investor's trust bank affirms or rejects the broker's figures, giving reasons in remarks.
 
-    It stands beside the investor's own word, never for it.
+    It adds to the investor's own affirmation and never replaces it.
     """
 
     kind: Literal[Kind.TRUST_BANK_AFFIRMATION] = Kind.TRUST_BANK_AFFIRMATION  # type: ignore[assignment] # its own
 
 
 NODE_KINDS = (Kind.REMINDER,)
-"""What nodes say for institutions: no format has it, and no client hears whether it was in order."""
+"""The kinds that nodes submit for institutions: no format has them, and no client gets an answer."""
 
 
 def part_reference(reference: str, number: int, of: int) -> str:
-    """What part `number`, from 1, of a message is called where a format has a message per fund (FIX 664)."""
+    """Build the reference of part `number`, from 1, for formats with one message per fund (FIX 664)."""
     return reference if of == 1 else f"{reference}/{number}"
 
 
 def whole_reference(reference: str) -> tuple[str, int | None]:
-    """The message and the part, from 1, that a part's reference names; None where it names the whole."""
+    """Split a part's reference into the message's and the part number; None for a whole message."""
     whole, _, number = reference.rpartition("/")
     return (whole, int(number)) if whole and number.isdecimal() else (reference, None)
 

@@ -1,7 +1,7 @@
-"""What the outside did wrong, said so that the sender can mend it.
+"""Validation problems in external input, worded so that the sender can fix them.
 
-A `Problem` is a value, never an exception: a message collects all of its problems and the client hears
-them at once, in its own format. What only a bug can cause is an assertion instead.
+A `Problem` is a value, never an exception: all problems of a message are collected and reported to the client
+at once, in its own format. Conditions that only a bug can cause are assertions instead.
 """
 
 from enum import StrEnum
@@ -64,15 +64,15 @@ class Problem(Canonical):
 
 
 def shortened(value: str) -> str:
-    r"""`value` as a problem may carry it: at most 64 characters, an ellipsis where it was cut.
+    r"""Shorten a value for a `Problem` to at most 64 characters, with an ellipsis if it was cut.
 
-    Bytes that are no text, which formats keep as lone surrogates, are written out: "\udc81".
+    Undecodable bytes, which formats keep as lone surrogates, are escaped: "\udc81".
     """
     value = value.encode("utf-8", "backslashreplace").decode("utf-8")
     return value if len(value) <= VALUE_CHARACTERS_MAX else value[: VALUE_CHARACTERS_MAX - 1] + "…"
 
 
 def violation(rule: Rule, text: LiteralString, **values: str | int) -> PydanticCustomError:
-    """The error by which a value of the layout breaks `rule`. text: what to do; {name} stands for a value."""
+    """Build the validation error for a broken `rule`. text: what to do; {name} stands for a value."""
     code: Any = rule.value  # one of a closed list, which is what pydantic wants a literal for
     return PydanticCustomError(code, text, values or None)

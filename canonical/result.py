@@ -1,4 +1,4 @@
-"""What a contract says, and the rejection of what it refuses.
+"""The outcomes of matching: results, receipts and rejections.
 
 One `Result` for each trade that a ledger entry changed, and one `Receipt` or `Rejection` for the entry
 itself. The same ledger gives the same results with the same ids at every entitled node.
@@ -48,25 +48,25 @@ class TradeStatus(Term):
     MISMATCHED = "MISM"
     DISQUALIFIED = "DISQ"  # the broker's funds do not add up to the block
     MATCH_AGREED = "MAGR"
-    CANCELLED = "CANC"  # one side took its message back before match
+    CANCELLED = "CANC"  # one side cancelled before match
     CHANGE_REQUESTED = "CREQ"  # agreed, and one side asks for a change that needs the other
-    CANCEL_AGREED = "CANA"  # both sides took it back after match
+    CANCEL_AGREED = "CANA"  # both sides cancelled after match
     UNKNOWN = "UNKN"  # no contract says so: a node cannot tell, because a day was destroyed
 
 
 class Awaited(Term):
-    """Whose word a trade may wait for, beside the two sides'."""
+    """A third party whose affirmation a trade may wait for."""
 
     TRUST_BANK = "trust_bank"
 
 
 class Difference(Canonical):
-    """One field in which the two sides are unlike. A value is empty where the side has none.
+    """One field in which the two sides differ. A value is empty if that side has stated none.
 
-    tolerance: what was allowed; None where they had to be equal. within: they match all the same; holds: the
-    figure that counts then. calculated_for: the side that has stated no figure, for which the shared
-    calculation speaks. refused_by: who does not affirm the figures, where it is not the investor.
-    explanation, explanation_ja: why they are unlike, in English and Japanese; only what a side hears has it.
+    tolerance: the one allowed; None if they had to be equal. within: they match nevertheless; holds: the
+    figure that then applies. calculated_for: the side that stated no figure, for which the shared calculation
+    is used. refused_by: the party that rejects the figures, if not the investor.
+    explanation, explanation_ja: the cause in English and Japanese; set only in answers.
     """
 
     field: str
@@ -82,17 +82,17 @@ class Difference(Canonical):
 
 
 def parting(differences: tuple[Difference, ...]) -> tuple[Difference, ...]:
-    """Those in which the sides do not match."""
+    """Return the differences that prevent a match."""
     return tuple(each for each in differences if not each.within and not is_told_alone(each))
 
 
 def is_told_alone(difference: Difference) -> bool:
-    """Whether the sides only hear of it: the rules let them match whatever they say."""
+    """Return whether a difference is only reported: by the rules it never prevents a match."""
     return difference.tolerance is not None and difference.tolerance.code is Code.TELL
 
 
 class Source(Canonical):
-    """A message by its author's words. raw: SHA-256 of the raw bytes that said it."""
+    """A pointer to a message by author, kind and reference. raw: SHA-256 of its raw message."""
 
     author: Role
     kind: Kind
@@ -101,9 +101,9 @@ class Source(Canonical):
 
 
 class Waiting(Canonical):
-    """Both sides agree on a trade, and it is not whole yet.
+    """The missing third-party affirmation of a trade on which both sides agree.
 
-    of: whose word is missing. until: the next deadline of the trade date; None where none is left.
+    of: the awaited party. until: the next deadline of the trade date; None if none is left.
     """
 
     of: Awaited
@@ -111,14 +111,14 @@ class Waiting(Canonical):
 
 
 class Allocated(Canonical):
-    """How much of a block the investor has split by fund so far. block: the quantity of the whole."""
+    """The quantity of a block that the investor has allocated so far. block: the total quantity."""
 
     quantity: Quantity
     block: Quantity
 
 
 class BlockState(Canonical):
-    """The block: its status, the differences, and the messages it rests on."""
+    """The matching state of a block: status, differences, and the messages they are based on."""
 
     status: Status
     differences: tuple[Difference, ...] = ()
@@ -126,12 +126,12 @@ class BlockState(Canonical):
 
 
 class FundState(Canonical):
-    """One fund: its status, the differences, and the messages it rests on.
+    """The matching state of one fund: status, differences, and the messages they are based on.
 
-    unaffirmed: the broker's figures that the agreed rules do not come to, where they would affirm the fund
-    for the investor otherwise: it waits for the investor's word.
-    broker_reference, investor_reference: each side's own reference of this part, where it gave one.
-    awaits: whose word alone is missing, beside the two sides'.
+    unaffirmed: the broker's figures that differ from the agreed rules and so prevent automatic affirmation:
+    the investor must affirm the fund.
+    broker_reference, investor_reference: each side's own reference for this allocation, if it gave one.
+    awaits: the third party whose affirmation is still missing.
     """
 
     account: FundAccount
@@ -145,10 +145,10 @@ class FundState(Canonical):
 
 
 class ChangeState(Canonical):
-    """What one side asks for after match agreed, and what has become of it.
+    """A change that one side requested after match agreed, and its state.
 
-    by: the side that asks. cancels: whether it takes back all that it had said; else it replaces or takes
-    back a part. refused: the other side has said no.
+    by: the requesting side. cancels: it cancels all of its messages; otherwise it replaces or cancels a part.
+    refused: the counterparty has rejected the request.
     """
 
     by: Role
@@ -157,9 +157,9 @@ class ChangeState(Canonical):
 
 
 class Deadline(Canonical):
-    """A deadline of the trade date, by the clock of its market, or of the network where that is None.
+    """A deadline on the trade date, by the market's clock, or the network's if market is None.
 
-    number: which of so many, from 1.
+    number, of: its position from 1, and the number of deadlines.
     """
 
     at: time
@@ -169,9 +169,9 @@ class Deadline(Canonical):
 
 
 class Allegement(Canonical):
-    """What the side that has said nothing yet hears of the other's: all that it needs to answer.
+    """The counterparty's trade as shown to the side that has not submitted yet, so that it can respond.
 
-    block: None where the other side has not stated its block.
+    block: None if the counterparty has not stated its block.
     """
 
     to: Role
@@ -180,9 +180,9 @@ class Allegement(Canonical):
 
 
 class Partner(Canonical):
-    """An open trade of the other side that fits this one in all but one thing, and may be meant.
+    """A probable counterpart: an open trade of the counterparty that differs in only one respect.
 
-    references: of its messages. apart: that one thing; where references are unlike, one for each kind.
+    references: of its messages. apart: that difference; for differing references, one for each kind.
     """
 
     trade: str
@@ -191,9 +191,9 @@ class Partner(Canonical):
 
 
 class Outcome(Canonical):
-    """What all outcomes carry.
+    """The fields common to receipts, rejections and results.
 
-    position: the ledger position of the entry that caused it. contract: the id of the code that said it.
+    position: the ledger position of the entry that caused it. contract: the id of the matching version.
     """
 
     id: ResultId
@@ -213,7 +213,7 @@ class Receipt(Outcome):
 
 
 class Rejection(Outcome):
-    """The entry is refused, whole, with all that is wrong. to: None where the sender is no side of it."""
+    """The rejection of a whole entry, with all its problems. to: None if the sender is neither side."""
 
     kind: Literal["rejection"] = "rejection"
     to: Role | None = None
@@ -223,20 +223,20 @@ class Rejection(Outcome):
 
 
 class Result(Outcome):
-    """The status of a trade has changed. funds: those whose status or differences changed; all when agreed.
+    """A trade's new status. funds: those whose status or differences changed; all once it is agreed.
 
-    candidates: trades of the other side that fit equally well, where none was chosen.
-    cancelled_by: the side that took its messages back; None unless the status is cancelled.
-    cancellations: what took back all or, where the status is another, a part of what a side had said.
-    change: what is asked for after match agreed, or has just been refused.
-    calculation: what the agreed rules make of the trade, where a side has asked, or the rules tell it.
-    requests: what has asked for it. problems: why the rules make nothing of it, though they should.
-    deadline: at which it is told again, with the funds that are open; None where the status has changed.
-    alleged: what the side without a message hears; None where it has one, or is not to hear yet.
-    diagnosis: why the sides differ, where they do.
-    unaffirmed: why the broker's figures and the calculation do, where the rules would affirm otherwise.
-    waiting: what keeps a trade open on which both sides agree.
-    allocated: how much of the block is split, while the trade waits for the rest.
+    candidates: the counterparty's trades that fit equally well, so that none was chosen.
+    cancelled_by: the side that cancelled its messages; None unless the status is cancelled.
+    cancellations: the messages that cancelled all or, with another status, part of a side's messages.
+    change: the change requested after match agreed, or just rejected.
+    calculation: the figures by the agreed rules, if a side requested them or the rules report them.
+    requests: the calculation requests. problems: why a calculation that was due failed.
+    deadline: the one at which the trade is reported again, with its open funds; None for a status change.
+    alleged: the allegement to the side without a message; None if it has one, or none is due yet.
+    diagnosis: the causes of the differences, if any.
+    unaffirmed: why the broker's figures differ from the calculation, if that prevents automatic affirmation.
+    waiting: the missing affirmation of a trade on which both sides agree.
+    allocated: the quantity allocated so far, while the trade waits for the rest.
     """
 
     kind: Literal["result"] = "result"
@@ -267,6 +267,6 @@ OUTCOME: TypeAdapter[AnyOutcome] = TypeAdapter(AnyOutcome)
 
 
 def result_id(contract: str, position: int, subject: str) -> str:
-    """The id of what `contract` says about `subject` because of the entry at `position`."""
+    """Derive the id of the outcome of `contract` about `subject` for the entry at `position`."""
     text = f"yakujo result 1\n{contract}\n{position}\n{subject}"
     return hashlib.sha256(text.encode()).hexdigest()[:32]

@@ -1,4 +1,4 @@
-"""The layout as a JSON Schema, for whoever reads or writes canonical objects in another language."""
+"""The canonical model as a JSON Schema, for programs in other languages."""
 
 from typing import Any
 
@@ -14,14 +14,14 @@ _ALL: TypeAdapter[Any] = TypeAdapter(Submission | Receipt | Rejection | Result |
 
 
 class ByteForm(GenerateJsonSchema):
-    """The schema of the byte form: what has no value is left out, never null; all else is there."""
+    """A schema generator for the canonical encoding: empty fields are omitted, all others required."""
 
     def nullable_schema(self, schema: core_schema.NullableSchema) -> JsonSchemaValue:
-        """That of the value."""
+        """Return the schema of the inner value: null is never encoded."""
         return self.generate_inner(schema["schema"])
 
     def default_schema(self, schema: core_schema.WithDefaultSchema) -> JsonSchemaValue:
-        """That of the value."""
+        """Return the schema of the inner value, without its default."""
         return self.generate_inner(schema["schema"])
 
     def field_is_required(
@@ -29,14 +29,14 @@ class ByteForm(GenerateJsonSchema):
         field: core_schema.ModelField | core_schema.DataclassField | core_schema.TypedDictField,
         total: bool,  # noqa: FBT001, ARG002 - pydantic calls it so
     ) -> bool:
-        """Whether the field is always there."""
+        """Return whether the field is always encoded."""
         inner: Any = field["schema"]
         may_have_none = inner["type"] == "nullable" or inner.get("default", ...) is None
         return not may_have_none
 
 
 def layout_schema() -> dict[str, Any]:
-    """The JSON Schema of all that nodes exchange and answer."""
+    """Build the JSON Schema of submissions, outcomes and answers."""
     found = _ALL.json_schema(schema_generator=ByteForm)
     head = {
         "$schema": GenerateJsonSchema.schema_dialect,

@@ -1,7 +1,7 @@
-"""What one institution says at once: the unit that is sealed, ordered and accepted or refused whole.
+"""The submission: the unit that is encrypted, ordered on the ledger, and accepted or rejected whole.
 
-A FIX allocation report with accounts says two things, an execution notice and a confirmation. Both come
-from one raw message, so both hold or neither: they travel as one submission.
+A FIX allocation report with accounts holds two canonical messages, an execution notice and a confirmation.
+Both come from one raw message, so both apply or neither: they travel as one submission.
 """
 
 from typing import Annotated, NamedTuple
@@ -17,7 +17,10 @@ MESSAGES_MAX = 4
 
 
 class Submission(Canonical):
-    """sender: the LEI of the institution that speaks. source: SHA-256 of the raw bytes, for evidence."""
+    """The canonical messages of one raw message.
+
+    sender: the LEI of the submitting institution. source: SHA-256 of the raw bytes, for evidence.
+    """
 
     sender: Lei
     source: Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]

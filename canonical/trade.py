@@ -1,4 +1,4 @@
-"""What a trade is made of: its terms, the figures of the block, and each fund's share."""
+"""The parts of a trade: its terms, the block's figures, and each fund's allocation."""
 
 from datetime import date
 from decimal import Decimal
@@ -16,14 +16,14 @@ FUNDS_MAX = 1000
 
 
 class Side(Term):
-    """The investor's side, whoever speaks (FIX 54 of the order, ISO 20022 Sd)."""
+    """Buy or sell, always from the investor's view (FIX 54 of the order, ISO 20022 Sd)."""
 
     BUY = "buy"
     SELL = "sell"
 
 
 class OrderFormat(StrEnum):
-    """How the order was given: commission depends on it in Japan."""
+    """The way in which the order was placed: commission depends on it in Japan."""
 
     BASIC = "basic"  # limit or market
     DISCRETIONARY = "discretionary"  # the dealer works it
@@ -32,7 +32,7 @@ class OrderFormat(StrEnum):
 
 
 class MatchingModel(Term):
-    """Who takes part in matching a trade, mostly in Japan (ISO 20022 BizPrcTp)."""
+    """The parties that take part in matching a trade, mostly in Japan (ISO 20022 BizPrcTp)."""
 
     TRIPARTITE = "tripartite"  # ISUP: broker, asset manager and trust bank, matched centrally
     BILATERAL = "bilateral"  # IDEL: broker and asset manager alone, matched centrally
@@ -44,7 +44,7 @@ class MatchingModel(Term):
 
 
 class TransactionType(Term):
-    """What kind of transaction a trade is, as European law asks (2018/1229, Article 2)."""
+    """The type of transaction, as EU law requires (2018/1229, Article 2)."""
 
     TRADE = "trade"  # securities are bought or sold
     COLLATERAL = "collateral"
@@ -54,10 +54,10 @@ class TransactionType(Term):
 
 
 class Terms(Canonical):
-    """What is the same for the block and for every fund in it.
+    """The terms shared by the block and all of its funds.
 
-    matching_model: None too where the network has not chosen matching/3 yet: nodes before it do not know it.
-    transaction_type: the same before matching/4.
+    matching_model: always None before matching/3: older nodes do not know the field.
+    transaction_type: always None before matching/4.
     """
 
     side: Side
@@ -85,13 +85,13 @@ class BlockFigures(Canonical):
 
 
 class SettlementSide(Canonical):
-    """Where one side's securities come from or go to.
+    """One side's settlement details: its agents and accounts.
 
-    agent: who settles for it at the place of settlement, a custodian or the firm itself (MT DEAG and REAG,
+    agent: its settlement agent at the place of settlement, a custodian or the firm itself (MT DEAG and REAG,
     ISO 20022 Pty1, FIX 784=30 or 28). participant: the agent's number at the place of settlement, as at DTC.
-    account: the agent's safekeeping account (MT SAFE, ISO 20022 SfkpgAcct); account_name: whose it is.
-    cash_agent: the bank that pays and receives for the side; cash_account: the account there (MT CASH,
-    ISO 20022 CshAcct). These and the name are None too where the network has not chosen matching/4 yet.
+    account: the agent's safekeeping account (MT SAFE, ISO 20022 SfkpgAcct); account_name: its holder.
+    cash_agent: the bank that pays and receives for the side; cash_account: the account there (MT CASH, ISO
+    20022 CshAcct). These two and account_name are always None before matching/4.
     """
 
     agent: Reference | None = None
@@ -103,11 +103,11 @@ class SettlementSide(Canonical):
 
 
 class Settlement(Canonical):
-    """How a fund's part settles, as one side knows it of both.
+    """Both sides' settlement details for one allocation, as stated by one side.
 
-    place: the depository (PSET), by its BIC as agents are. A BIC that is none is taken as it is: it is a
-    detail to be corrected, and no reason to refuse a trade. standing: the number of the standing instruction
-    that says all this, in a database that both sides use (FIX 171).
+    place: the depository (PSET), by BIC like the agents. An invalid BIC is accepted: it is a detail to
+    correct, not a reason to reject a trade. standing: the id of the SSI that holds these details, in a
+    database that both sides use (FIX 171).
     """
 
     place: Reference | None = None
@@ -117,10 +117,10 @@ class Settlement(Canonical):
 
 
 class Allocation(Canonical):
-    """One fund's part of a block, before money is known.
+    """One fund's allocation of a block, without amounts.
 
     price: only where executed prices are allocated rather than the average (FIX 366).
-    settlement: None too where the network has not chosen matching/3 yet: nodes before it do not know it.
+    settlement: always None before matching/3: older nodes do not know the field.
     """
 
     account: FundAccount
@@ -131,7 +131,7 @@ class Allocation(Canonical):
 
 
 class FundFigures(Canonical):
-    """One fund's part of a block with its money. net: what is paid (buy) or received (sell).
+    """One fund's allocation with its amounts. net: the amount paid (buy) or received (sell).
 
     gross: None where the format has no place for it (FIX 4.4 AS); then it is not compared.
     settlement: as in an allocation.

@@ -294,9 +294,9 @@ class ActWanted(TypedDict):
 
 
 class Affirmation(TypedDict):
-    """Step 7: the investor takes the broker's figures, or not, with the reason in the remarks.
+    """Step 7: the investor affirms or rejects the broker's figures, with the reason in the remarks.
 
-    answers: the reference of the confirmation. account: the one fund meant; None for all of them.
+    answers: the reference of the confirmation. account: the one fund concerned; None for all.
     """
 
     account: NotRequired[FundAccount]
@@ -312,16 +312,15 @@ class Affirmation(TypedDict):
 
 
 class Agreeing(TypedDict):
-    """Who must say what.
+    """The rules on who must confirm or affirm a trade.
 
     auto_affirm: a confirmation that the shared calculation reproduces is affirmed without the investor.
     confirm_by_calculation: the shared calculation confirms for the broker, once block and allocation match.
-    resolve: what happens about a difference.
-    trust_bank_affirms: the investor's trust bank affirms the broker's figures too, by matching/3 and later
-    versions, unless a trade's matching model leaves it out.
-    own_figures_first: each side hears commission, tax, fees and net amount of the other once it has stated
-    its own, by matching/4 and later versions. False is as if it were not there: earlier releases do not know
-    it.
+    resolve: the response to a difference.
+    trust_bank_affirms: the investor's trust bank also affirms the broker's figures, from matching/3 on,
+    unless a trade's matching model leaves it out.
+    own_figures_first: each side sees the other's commission, tax, fees and net amount only after stating its
+    own, from matching/4 on. False is stored as absent: earlier releases do not know the field.
     """
 
     auto_affirm: bool
@@ -333,7 +332,7 @@ class Agreeing(TypedDict):
 
 
 class AllocationInstruction(TypedDict):
-    """Step 3: the block split by fund."""
+    """Step 3: the investor allocates the block to funds."""
 
     allocations: list[TradeAllocation]
     block: BlockFigures
@@ -348,7 +347,7 @@ class AllocationInstruction(TypedDict):
 
 
 class AllocationResponse(TypedDict):
-    """Step 4: the broker takes the split or refuses it, whole or for some funds."""
+    """Step 4: the broker accepts the allocation, or rejects it in full or for some funds."""
 
     agreed: bool
     answers: str
@@ -363,23 +362,23 @@ class AllocationResponse(TypedDict):
 
 
 class Answer(TypedDict):
-    """One answer to one raw message, whatever number of canonical messages it said.
+    """The status reported to a client for one raw message, which may hold several canonical messages.
 
-    id: unique per answer to one side, safe as a file name. outcome: the id of the outcome it tells.
-    to: what the raw message said that is answered; the other side's messages where they are alleged.
-    awaits: whose word alone is missing, where both sides agree on the trade.
-    cancels: the earlier message that `to` has taken back; None where that is answered by itself.
-    theirs: the references of the other side's messages that it rests on; while it asks for a change, of those
-    that ask, which are to be answered.
-    trade_date: of the trade, where known. terms: of what is alleged or calculated; None else.
-    block, links: what is alleged; None, or none, else.
-    partner: the open trade that was probably meant, where nothing matches; None where none fits.
+    id: unique per answer to one side, safe as a file name. outcome: the id of the outcome that it reports.
+    to: the canonical messages that are answered; in an allegement, the counterparty's messages.
+    awaits: the third party whose affirmation is still missing, once both sides agree.
+    cancels: the earlier message that `to` has cancelled; None if that gets its own answer.
+    theirs: the references of the counterparty's messages that the status is based on; while the counterparty
+    requests a change, those of the requests to respond to.
+    trade_date: of the trade, if known. terms: of the alleged or calculated trade; otherwise None.
+    block, links: of the alleged trade; otherwise None or empty.
+    partner: the probable counterpart of an unmatched trade; None if there is none.
     reason: the canonical name of the first differing field, or the first problem's rule; empty if none.
-    text_ja: the text with what differs, and why, in Japanese; empty where nothing does.
-    summary, summary_ja: the same without the texts of the funds, for formats that tell each by itself.
-    calculation: what the agreed rules make of the trade, where that is told; not to a message about funds
-    alone of which they know none. calculated: of each fund.
-    finality: final unless `with_finality` says otherwise; then its words stand first in every text.
+    text_ja: the differences and their causes in Japanese; empty if there are none.
+    summary, summary_ja: the texts without those of the funds, for formats that report each fund separately.
+    calculation: the trade as calculated by the agreed rules, if reported; omitted for a message that covers
+    only funds which the calculation lacks. calculated: the same for each fund.
+    finality: final unless changed by `with_finality`, which also prefixes every text.
     """
 
     awaits: NotRequired[Awaited]
@@ -432,7 +431,7 @@ class Band(TypedDict):
 
 
 class BlockCompared(TypedDict):
-    """The block, of the names in BLOCK_FIELDS."""
+    """The tolerance for each field of the block (BLOCK_FIELDS)."""
 
     currency: Tolerance
     gross: Tolerance
@@ -455,7 +454,7 @@ class BlockFigures(TypedDict):
 
 
 class BlockResponse(TypedDict):
-    """Step 2: the investor agrees to the block or refuses it."""
+    """Step 2: the investor accepts or rejects the block."""
 
     agreed: bool
     answers: str
@@ -483,10 +482,10 @@ class Calculation(TypedDict):
 
 
 class CalculationRequest(TypedDict):
-    """Step 10: asks what the agreed rules make of a trade, or takes that as the author's own figures.
+    """Step 10: requests a trade's figures by the agreed rules, or adopts them as the author's own.
 
-    about: the reference of a message about the trade, the author's own or the other side's. net: of all funds
-    together, as its author has seen it: a calculation that comes to another by now is not taken over.
+    about: the reference of either side's message about the trade. net: the total of all funds as the author
+    saw it: a calculation that now gives another total is not adopted.
     """
 
     about: str
@@ -502,10 +501,10 @@ class CalculationRequest(TypedDict):
 
 
 class Cancellation(TypedDict):
-    """Step 8: takes back the author's message with the reference `cancels`, in every kind that carries it.
+    """Step 8: cancels the author's messages of every kind that have the reference `cancels`.
 
-    account: the one fund of that message that is meant; None for all. None too where the network has not
-    chosen matching/3 yet: nodes before it do not know it.
+    account: the one fund to cancel; None for all. Always None before matching/3: older nodes do not know the
+    field.
     """
 
     account: NotRequired[FundAccount]
@@ -520,7 +519,7 @@ class Cancellation(TypedDict):
 
 
 class CapacityShare(TypedDict):
-    """How much of what is confirmed was done in one capacity."""
+    """The part of a confirmed quantity that was traded in one capacity."""
 
     capacity: Capacity
     quantity: str
@@ -569,10 +568,10 @@ class CauseFigures(TypedDict):
 
 
 class ChangeResponse(TypedDict):
-    """Step 9: takes or refuses what the other side has asked for after match agreed.
+    """Step 9: accepts or rejects a change that the counterparty requested after match agreed.
 
-    answers: the reference of the other side's cancellation or replacement. Who takes a replacement that has
-    all figures says the same from then on.
+    answers: the reference of the counterparty's cancellation or replacement. Accepting a replacement that has
+    all figures adopts them as the author's own.
     """
 
     agreed: bool
@@ -587,10 +586,10 @@ class ChangeResponse(TypedDict):
 
 
 class ChangeState(TypedDict):
-    """What one side asks for after match agreed, and what has become of it.
+    """A change that one side requested after match agreed, and its state.
 
-    by: the side that asks. cancels: whether it takes back all that it had said; else it replaces or takes
-    back a part. refused: the other side has said no.
+    by: the requesting side. cancels: it cancels all of its messages; otherwise it replaces or cancels a part.
+    refused: the counterparty has rejected the request.
     """
 
     by: Role
@@ -606,7 +605,7 @@ class Charge(TypedDict):
 
 
 class Commission(TypedDict):
-    """tariffs: the first that fits an order holds; where none does, nothing can be calculated."""
+    """The commission rules. tariffs: the first that fits an order applies; without one, no calculation."""
 
     level: Level
     rounding: Mode
@@ -615,9 +614,9 @@ class Commission(TypedDict):
 
 
 class Compare(TypedDict):
-    """What is compared on each level.
+    """The tolerances on each level: block, fund, totals and settlement details.
 
-    settlement: of each fund, by matching/3 and later versions. None: as SettlementCompared has it.
+    settlement: for each fund, from matching/3 on. None: the defaults of SettlementCompared.
     """
 
     block: BlockCompared
@@ -629,8 +628,8 @@ class Compare(TypedDict):
 class Confirmation(TypedDict):
     """Step 5: the broker's figures per fund.
 
-    capacities: in which the broker has traded how much, where there are several. None too where the network
-    has not chosen matching/3 yet: nodes before it do not know the field.
+    capacities: the quantity traded in each capacity, if there are several. Always None before matching/3:
+    older nodes do not know the field.
     """
 
     block: NotRequired[BlockFigures]
@@ -647,7 +646,7 @@ class Confirmation(TypedDict):
 
 
 class ConsumptionTax(TypedDict):
-    """On commission and, where `on_fees` says so, on the other fees. rates: by trade date, oldest first."""
+    """The rules for consumption tax on commission and, with `on_fees`, on fees. rates: oldest first."""
 
     level: Level
     on_fees: bool
@@ -664,11 +663,11 @@ class DayFigures(TypedDict):
 
 
 class Deadlines(TypedDict):
-    """At what times of the trade date, by the network's clock, each side hears what is not matched yet.
+    """The times of the trade date, by the network's clock, at which unmatched trades are reported.
 
-    Asset managers want confirmed data by 16:00; the exchange closes at 15:30. allege_at_once: each side also
-    hears at once of what the other has said and it has not, and not first at the next deadline. What comes
-    when the last deadline of its trade date has passed is always told at once.
+    Asset managers want confirmed data by 16:00; the exchange closes at 15:30. allege_at_once: a trade is
+    alleged to the side that has not submitted it at once, not at the next deadline. After the last deadline
+    of its trade date, a trade is always alleged at once.
     """
 
     allege_at_once: bool
@@ -676,12 +675,12 @@ class Deadlines(TypedDict):
 
 
 class Difference(TypedDict):
-    """One field in which the two sides are unlike. A value is empty where the side has none.
+    """One field in which the two sides differ. A value is empty if that side has stated none.
 
-    tolerance: what was allowed; None where they had to be equal. within: they match all the same; holds: the
-    figure that counts then. calculated_for: the side that has stated no figure, for which the shared
-    calculation speaks. refused_by: who does not affirm the figures, where it is not the investor.
-    explanation, explanation_ja: why they are unlike, in English and Japanese; only what a side hears has it.
+    tolerance: the one allowed; None if they had to be equal. within: they match nevertheless; holds: the
+    figure that then applies. calculated_for: the side that stated no figure, for which the shared calculation
+    is used. refused_by: the party that rejects the figures, if not the investor.
+    explanation, explanation_ja: the cause in English and Japanese; set only in answers.
     """
 
     broker: str
@@ -697,7 +696,7 @@ class Difference(TypedDict):
 
 
 class ExecutionNotice(TypedDict):
-    """Step 1: the block is done."""
+    """Step 1: the broker reports the executed block."""
 
     block: BlockFigures
     broker: Party
@@ -834,13 +833,13 @@ class FundAccount(TypedDict):
 
 
 class FundAnswer(TypedDict):
-    """The status of one fund of the message. reason: the first field that differs; empty if none.
+    """The status of one fund in an answer. reason: the first field that differs; empty if none.
 
-    unaffirmed: the figures that keep the agreed rules from affirming it; empty where they do, or have no say.
-    awaits: whose word alone is missing, where both sides agree on it.
-    theirs: the references of the other side's messages that it rests on.
-    uti: what all parties call the fund's trade; None until it has both sides.
-    text_ja: the text with what differs, and why, in Japanese; empty where nothing does.
+    unaffirmed: the differences that prevent automatic affirmation by the agreed rules; empty if none.
+    awaits: the third party whose affirmation is still missing, once both sides agree.
+    theirs: the references of the counterparty's messages that the status is based on.
+    uti: the fund's unique trade identifier; None until the trade has both sides.
+    text_ja: the differences and their causes in Japanese; empty if there are none.
     """
 
     account: FundAccount
@@ -857,9 +856,9 @@ class FundAnswer(TypedDict):
 
 
 class FundCalculation(TypedDict):
-    """What the agreed rules make of one fund, and in words. working: how. reference: this side's own.
+    """One fund's figures as calculated by the agreed rules. working: the steps, as text.
 
-    id: as an answer has one.
+    id: unique, like an answer's. reference: the recipient's own reference for the fund.
     """
 
     figures: TradeFundFigures
@@ -870,7 +869,7 @@ class FundCalculation(TypedDict):
 
 
 class FundCompared(TypedDict):
-    """Each fund, of the names in FUND_FIELDS."""
+    """The tolerance for each field of a fund (FUND_FIELDS)."""
 
     accrued: Tolerance
     commission: Tolerance
@@ -923,7 +922,7 @@ class Instrument(TypedDict):
 
 
 class InvestorCalculation(TypedDict):
-    """Step 6: the same figures as the investor computes them."""
+    """Step 6: the investor's own figures per fund."""
 
     block: NotRequired[BlockFigures]
     broker: Party
@@ -938,7 +937,7 @@ class InvestorCalculation(TypedDict):
 
 
 class Link(TypedDict):
-    """A reference to something that this message belongs with."""
+    """A typed reference, such as an order id, by which a message is paired with the counterparty's."""
 
     kind: LinkKind
     value: str
@@ -1068,9 +1067,9 @@ class PairFigures(TypedDict):
 
 
 class Partner(TypedDict):
-    """An open trade of the other side that fits this one in all but one thing, and may be meant.
+    """A probable counterpart: an open trade of the counterparty that differs in only one respect.
 
-    references: of its messages. apart: that one thing; where references are unlike, one for each kind.
+    references: of its messages. apart: that difference; for differing references, one for each kind.
     """
 
     apart: list[Difference]
@@ -1143,11 +1142,11 @@ class RelationshipRules(TypedDict):
 
 
 class Reminder(TypedDict):
-    """Step 11: a deadline has passed: what is open is to be told again. A side's node says it, no client.
+    """Step 11: a deadline has passed, so open trades are reported again. Sent by a node, not a client.
 
-    trade_date, deadline: which, by the market's clock. market: its name; None for what belongs to none, which
-    goes by the network's clock, and always before matching/4. after: where the reminder before it ended,
-    empty at first: one goes only through so many trades.
+    trade_date, deadline: by the market's clock. market: its name; None for trades without a market, which use
+    the network's clock, and always before matching/4. after: where the previous reminder ended, empty at
+    first: each covers a limited number of trades.
     """
 
     after: str
@@ -1181,11 +1180,11 @@ class RuleLine(TypedDict):
 
 
 class Rules(TypedDict):
-    """What one relationship has agreed.
+    """The matching and calculation rules that a broker and an investor have agreed.
 
-    gross: how quantity times price becomes money of the currency's minor units. commission: None where the
-    sides have no table in common: nothing can be calculated then.
-    provisional_after_seconds: how long a result waits for the other side's node before it is told as
+    gross: how quantity times price is rounded to the currency's minor units. commission: None if the sides
+    share no tariff: nothing can be calculated then.
+    provisional_after_seconds: how long a result waits for the counterparty's node before it is reported as
     provisional, from 1 to 86,400; None: it waits for as long as that node is away.
     """
 
@@ -1252,9 +1251,9 @@ class Scorecards(TypedDict):
 
 
 class SentAffirmation(TypedDict):
-    """Step 7: the investor takes the broker's figures, or not, with the reason in the remarks.
+    """Step 7: the investor affirms or rejects the broker's figures, with the reason in the remarks.
 
-    answers: the reference of the confirmation. account: the one fund meant; None for all of them.
+    answers: the reference of the confirmation. account: the one fund concerned; None for all.
     """
 
     account: NotRequired[SentFundAccount | None]
@@ -1270,10 +1269,10 @@ class SentAffirmation(TypedDict):
 
 
 class SentAllocation(TypedDict):
-    """One fund's part of a block, before money is known.
+    """One fund's allocation of a block, without amounts.
 
     price: only where executed prices are allocated rather than the average (FIX 366).
-    settlement: None too where the network has not chosen matching/3 yet: nodes before it do not know it.
+    settlement: always None before matching/3: older nodes do not know the field.
     """
 
     account: SentFundAccount
@@ -1284,7 +1283,7 @@ class SentAllocation(TypedDict):
 
 
 class SentAllocationInstruction(TypedDict):
-    """Step 3: the block split by fund."""
+    """Step 3: the investor allocates the block to funds."""
 
     allocations: list[SentAllocation]
     block: SentBlockFigures
@@ -1299,7 +1298,7 @@ class SentAllocationInstruction(TypedDict):
 
 
 class SentAllocationResponse(TypedDict):
-    """Step 4: the broker takes the split or refuses it, whole or for some funds."""
+    """Step 4: the broker accepts the allocation, or rejects it in full or for some funds."""
 
     agreed: bool
     answers: str
@@ -1322,7 +1321,7 @@ class SentBlockFigures(TypedDict):
 
 
 class SentBlockResponse(TypedDict):
-    """Step 2: the investor agrees to the block or refuses it."""
+    """Step 2: the investor accepts or rejects the block."""
 
     agreed: bool
     answers: str
@@ -1336,10 +1335,10 @@ class SentBlockResponse(TypedDict):
 
 
 class SentCalculationRequest(TypedDict):
-    """Step 10: asks what the agreed rules make of a trade, or takes that as the author's own figures.
+    """Step 10: requests a trade's figures by the agreed rules, or adopts them as the author's own.
 
-    about: the reference of a message about the trade, the author's own or the other side's. net: of all funds
-    together, as its author has seen it: a calculation that comes to another by now is not taken over.
+    about: the reference of either side's message about the trade. net: the total of all funds as the author
+    saw it: a calculation that now gives another total is not adopted.
     """
 
     about: str
@@ -1355,10 +1354,10 @@ class SentCalculationRequest(TypedDict):
 
 
 class SentCancellation(TypedDict):
-    """Step 8: takes back the author's message with the reference `cancels`, in every kind that carries it.
+    """Step 8: cancels the author's messages of every kind that have the reference `cancels`.
 
-    account: the one fund of that message that is meant; None for all. None too where the network has not
-    chosen matching/3 yet: nodes before it do not know it.
+    account: the one fund to cancel; None for all. Always None before matching/3: older nodes do not know the
+    field.
     """
 
     account: NotRequired[SentFundAccount | None]
@@ -1373,10 +1372,10 @@ class SentCancellation(TypedDict):
 
 
 class SentChangeResponse(TypedDict):
-    """Step 9: takes or refuses what the other side has asked for after match agreed.
+    """Step 9: accepts or rejects a change that the counterparty requested after match agreed.
 
-    answers: the reference of the other side's cancellation or replacement. Who takes a replacement that has
-    all figures says the same from then on.
+    answers: the reference of the counterparty's cancellation or replacement. Accepting a replacement that has
+    all figures adopts them as the author's own.
     """
 
     agreed: bool
@@ -1393,8 +1392,8 @@ class SentChangeResponse(TypedDict):
 class SentConfirmation(TypedDict):
     """Step 5: the broker's figures per fund.
 
-    capacities: in which the broker has traded how much, where there are several. None too where the network
-    has not chosen matching/3 yet: nodes before it do not know the field.
+    capacities: the quantity traded in each capacity, if there are several. Always None before matching/3:
+    older nodes do not know the field.
     """
 
     block: NotRequired[SentBlockFigures | None]
@@ -1411,7 +1410,7 @@ class SentConfirmation(TypedDict):
 
 
 class SentExecutionNotice(TypedDict):
-    """Step 1: the block is done."""
+    """Step 1: the broker reports the executed block."""
 
     block: SentBlockFigures
     broker: NotRequired[SentParty]
@@ -1432,7 +1431,7 @@ class SentFundAccount(TypedDict):
 
 
 class SentFundFigures(TypedDict):
-    """One fund's part of a block with its money. net: what is paid (buy) or received (sell).
+    """One fund's allocation with its amounts. net: the amount paid (buy) or received (sell).
 
     gross: None where the format has no place for it (FIX 4.4 AS); then it is not compared.
     settlement: as in an allocation.
@@ -1459,7 +1458,7 @@ class SentInstrument(TypedDict):
 
 
 class SentInvestorCalculation(TypedDict):
-    """Step 6: the same figures as the investor computes them."""
+    """Step 6: the investor's own figures per fund."""
 
     block: NotRequired[SentBlockFigures | None]
     broker: NotRequired[SentParty]
@@ -1490,11 +1489,11 @@ class SentPrice(TypedDict):
 
 
 class SentSettlement(TypedDict):
-    """How a fund's part settles, as one side knows it of both.
+    """Both sides' settlement details for one allocation, as stated by one side.
 
-    place: the depository (PSET), by its BIC as agents are. A BIC that is none is taken as it is: it is a
-    detail to be corrected, and no reason to refuse a trade. standing: the number of the standing instruction
-    that says all this, in a database that both sides use (FIX 171).
+    place: the depository (PSET), by BIC like the agents. An invalid BIC is accepted: it is a detail to
+    correct, not a reason to reject a trade. standing: the id of the SSI that holds these details, in a
+    database that both sides use (FIX 171).
     """
 
     broker: NotRequired[SentSettlementSide | None]
@@ -1504,13 +1503,13 @@ class SentSettlement(TypedDict):
 
 
 class SentSettlementSide(TypedDict):
-    """Where one side's securities come from or go to.
+    """One side's settlement details: its agents and accounts.
 
-    agent: who settles for it at the place of settlement, a custodian or the firm itself (MT DEAG and REAG,
+    agent: its settlement agent at the place of settlement, a custodian or the firm itself (MT DEAG and REAG,
     ISO 20022 Pty1, FIX 784=30 or 28). participant: the agent's number at the place of settlement, as at DTC.
-    account: the agent's safekeeping account (MT SAFE, ISO 20022 SfkpgAcct); account_name: whose it is.
-    cash_agent: the bank that pays and receives for the side; cash_account: the account there (MT CASH,
-    ISO 20022 CshAcct). These and the name are None too where the network has not chosen matching/4 yet.
+    account: the agent's safekeeping account (MT SAFE, ISO 20022 SfkpgAcct); account_name: its holder.
+    cash_agent: the bank that pays and receives for the side; cash_account: the account there (MT CASH, ISO
+    20022 CshAcct). These two and account_name are always None before matching/4.
     """
 
     account: NotRequired[str | None]
@@ -1522,10 +1521,10 @@ class SentSettlementSide(TypedDict):
 
 
 class SentTerms(TypedDict):
-    """What is the same for the block and for every fund in it.
+    """The terms shared by the block and all of its funds.
 
-    matching_model: None too where the network has not chosen matching/3 yet: nodes before it do not know it.
-    transaction_type: the same before matching/4.
+    matching_model: always None before matching/3: older nodes do not know the field.
+    transaction_type: always None before matching/4.
     """
 
     instrument: SentInstrument
@@ -1539,14 +1538,17 @@ class SentTerms(TypedDict):
 
 
 class Settlement(TypedDict):
-    """days: business days from trade to settlement; Japanese shares settle on T+2. calendar: whose days."""
+    """The settlement cycle: `days` business days of `calendar`. Japanese shares settle on T+2."""
 
     calendar: str
     days: int
 
 
 class SettlementCompared(TypedDict):
-    """How each fund settles, of the names in SETTLEMENT_FIELDS. What differs is told, and parts nobody."""
+    """The tolerance for each settlement detail (SETTLEMENT_FIELDS).
+
+    By default differences are only reported.
+    """
 
     broker_account: Tolerance
     broker_agent: Tolerance
@@ -1559,13 +1561,13 @@ class SettlementCompared(TypedDict):
 
 
 class SettlementSide(TypedDict):
-    """Where one side's securities come from or go to.
+    """One side's settlement details: its agents and accounts.
 
-    agent: who settles for it at the place of settlement, a custodian or the firm itself (MT DEAG and REAG,
+    agent: its settlement agent at the place of settlement, a custodian or the firm itself (MT DEAG and REAG,
     ISO 20022 Pty1, FIX 784=30 or 28). participant: the agent's number at the place of settlement, as at DTC.
-    account: the agent's safekeeping account (MT SAFE, ISO 20022 SfkpgAcct); account_name: whose it is.
-    cash_agent: the bank that pays and receives for the side; cash_account: the account there (MT CASH,
-    ISO 20022 CshAcct). These and the name are None too where the network has not chosen matching/4 yet.
+    account: the agent's safekeeping account (MT SAFE, ISO 20022 SfkpgAcct); account_name: its holder.
+    cash_agent: the bank that pays and receives for the side; cash_account: the account there (MT CASH, ISO
+    20022 CshAcct). These two and account_name are always None before matching/4.
     """
 
     account: NotRequired[str]
@@ -1577,7 +1579,7 @@ class SettlementSide(TypedDict):
 
 
 class Source(TypedDict):
-    """A message by its author's words. raw: SHA-256 of the raw bytes that said it."""
+    """A pointer to a message by author, kind and reference. raw: SHA-256 of its raw message."""
 
     author: Role
     kind: Kind
@@ -1597,7 +1599,7 @@ class Span(TypedDict):
 
 
 class Spread(TypedDict):
-    """How a charge on the block becomes the funds'. remainder: None leaves it to the contract's version."""
+    """The rule for spreading a block's charge over its funds. remainder: None for the version's default."""
 
     by: By
     remainder: NotRequired[Remainder]
@@ -1662,17 +1664,17 @@ class Tariff(TypedDict):
 
 
 class TaxRate(TypedDict):
-    """since: the first trade date that it is for."""
+    """A consumption tax rate. since: the first trade date to which it applies."""
 
     rate: str
     since: str
 
 
 class Terms(TypedDict):
-    """What is the same for the block and for every fund in it.
+    """The terms shared by the block and all of its funds.
 
-    matching_model: None too where the network has not chosen matching/3 yet: nodes before it do not know it.
-    transaction_type: the same before matching/4.
+    matching_model: always None before matching/3: older nodes do not know the field.
+    transaction_type: always None before matching/4.
     """
 
     instrument: Instrument
@@ -1740,11 +1742,11 @@ class ToldAnswers(TypedDict):
 
 
 class Tolerance(TypedDict):
-    """What is asked of one field. A document may write the code alone: `quantity = "EXCT"`.
+    """The tolerance for one field. A document may write the code alone: `quantity = "EXCT"`.
 
-    percent: of the larger of the two magnitudes, so that it does not matter whose is whose. maximum: an
-    absolute one, beside the percentage. below, above: how far the broker's figure may lie on either side of
-    the investor's. holds: whose figure counts where they are unequal.
+    percent: of the larger magnitude, so that it is symmetric. maximum: an absolute limit in addition to the
+    percentage. below, above: how far the broker's figure may lie on either side of the investor's. holds:
+    whose figure applies if they are unequal.
     """
 
     above: NotRequired[str]
@@ -1756,7 +1758,7 @@ class Tolerance(TypedDict):
 
 
 class TotalCompared(TypedDict):
-    """Sums over all funds, of the names in TOTAL_FIELDS: what each may be off, many together may not."""
+    """The tolerances for sums over all funds (TOTAL_FIELDS), which limit accumulated deviations."""
 
     commission: Tolerance
     consumption_tax: Tolerance
@@ -1847,9 +1849,9 @@ class TradeShown(TypedDict):
 
 
 class TrustBankAffirmation(TypedDict):
-    """Step 12: the investor's trust bank takes the broker's figures, or not, with the reason in the remarks.
+    """Step 12: the investor's trust bank affirms or rejects the broker's figures, giving reasons in remarks.
 
-    It stands beside the investor's own word, never for it.
+    It adds to the investor's own affirmation and never replaces it.
     """
 
     account: NotRequired[FundAccount]
@@ -1879,9 +1881,9 @@ class Verification(TypedDict):
 
 
 class Waiting(TypedDict):
-    """Both sides agree on a trade, and it is not whole yet.
+    """The missing third-party affirmation of a trade on which both sides agree.
 
-    of: whose word is missing. until: the next deadline of the trade date; None where none is left.
+    of: the awaited party. until: the next deadline of the trade date; None if none is left.
     """
 
     of: Awaited
@@ -1908,9 +1910,9 @@ class WrittenNote(TypedDict):
 
 
 class SpreadAllocation(TypedDict):
-    """How a block that was done in part is split: in proportion to the orders, cut to lots.
+    """The rule for allocating a partly filled block: pro rata to the orders, truncated to lots.
 
-    lot: the trading unit. remainder: whose the lots are that are left.
+    lot: the trading unit. remainder: which funds get the remaining lots.
     """
 
     lot: NotRequired[str]
@@ -1918,10 +1920,10 @@ class SpreadAllocation(TypedDict):
 
 
 class TradeAllocation(TypedDict):
-    """One fund's part of a block, before money is known.
+    """One fund's allocation of a block, without amounts.
 
     price: only where executed prices are allocated rather than the average (FIX 366).
-    settlement: None too where the network has not chosen matching/3 yet: nodes before it do not know it.
+    settlement: always None before matching/3: older nodes do not know the field.
     """
 
     account: FundAccount
@@ -1932,7 +1934,7 @@ class TradeAllocation(TypedDict):
 
 
 class TradeFundFigures(TypedDict):
-    """One fund's part of a block with its money. net: what is paid (buy) or received (sell).
+    """One fund's allocation with its amounts. net: the amount paid (buy) or received (sell).
 
     gross: None where the format has no place for it (FIX 4.4 AS); then it is not compared.
     settlement: as in an allocation.
@@ -1952,11 +1954,11 @@ class TradeFundFigures(TypedDict):
 
 
 class TradeSettlement(TypedDict):
-    """How a fund's part settles, as one side knows it of both.
+    """Both sides' settlement details for one allocation, as stated by one side.
 
-    place: the depository (PSET), by its BIC as agents are. A BIC that is none is taken as it is: it is a
-    detail to be corrected, and no reason to refuse a trade. standing: the number of the standing instruction
-    that says all this, in a database that both sides use (FIX 171).
+    place: the depository (PSET), by BIC like the agents. An invalid BIC is accepted: it is a detail to
+    correct, not a reason to reject a trade. standing: the id of the SSI that holds these details, in a
+    database that both sides use (FIX 171).
     """
 
     broker: NotRequired[SettlementSide]

@@ -1,10 +1,10 @@
-"""The shared calculation: the figures of a trade by the rules of its two sides, alike at every node.
+"""The shared calculation: a trade's figures by its two sides' agreed rules, identical on every node.
 
-    calculation      calculate: all money of a deal, with the working
-    deal             what it starts from
-    allocation       allocate: a block that was done in part
+    calculation      calculate: all amounts of a deal, with the working
+    deal             the inputs
+    allocation       allocate: a partly filled block
     settlement       settlement_date
-    arithmetic       the single steps, exact
+    arithmetic       the individual steps, exact
 
-Who diagnoses a difference takes the single steps with other rules.
+The diagnosis of a difference repeats the individual steps with other rules.
 """

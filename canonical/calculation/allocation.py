@@ -1,4 +1,4 @@
-"""How a block that was done in part is split among the funds that ordered it."""
+"""Allocates a partly filled block among the funds that ordered it."""
 
 from collections.abc import Sequence
 from decimal import Decimal
@@ -40,13 +40,13 @@ def allocate(
 
 
 def _step(*quantities: Decimal) -> Decimal:
-    """The unit of the last decimal that any of them has."""
+    """Return the unit of the finest decimal place among the quantities."""
     decimals = max(len(plain(quantity).partition(".")[2]) for quantity in quantities)
     return Decimal(1).scaleb(-decimals)
 
 
 class _Rest:
-    """What is left of a block, and how it joins the parts that the funds have."""
+    """The unallocated remainder of a block, which is distributed to the funds."""
 
     def __init__(self, parts: list[Decimal], orders: Sequence[Decimal], left: Decimal) -> None:
         self._parts = parts
@@ -55,7 +55,7 @@ class _Rest:
         self._served = [False] * len(parts)
 
     def give_lots(self, turns: list[int], unit: Decimal, *, together: bool) -> None:
-        """Whole lots to those who have room, one in each round or all together, until nobody can take one."""
+        """Distribute whole lots, one per round or all at once, until no fund can take another."""
         taken = True
         while taken and self._left >= unit:
             taken = False
@@ -66,7 +66,7 @@ class _Rest:
                     taken = self._served[fund] = True
 
     def give_odd(self, turns: list[int]) -> None:
-        """What is less than a lot, or finds no room for one."""
+        """Distribute the quantity that no fund could take as a whole lot."""
         for fund in sorted(turns, key=lambda fund: self._served[fund]):
             self._give(fund, self._takes(fund))
         assert not self._left, "the orders have room for all that was done"

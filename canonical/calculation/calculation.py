@@ -1,4 +1,4 @@
-"""The figures of a trade as the two sides' rules give them, with the working: what both could do by hand."""
+"""Calculates a trade's figures by the agreed rules, with a working that can be checked by hand."""
 
 from collections.abc import Iterator, Sequence
 from datetime import date

@@ -1,4 +1,4 @@
-"""What a calculation starts from: a trade whose quantities and prices are known, and nothing else of it."""
+"""The input of the shared calculation: a trade with quantities and prices, but no amounts yet."""
 
 from collections.abc import Sequence
 from datetime import date
@@ -40,7 +40,7 @@ class Deal(Canonical):
 
 
 def deal_of(terms: Terms, block: BlockFigures, parts: Sequence[Allocation | FundFigures]) -> Deal | Problem:
-    """The deal that messages speak of. A problem where a part is in another currency than the block."""
+    """Build a deal from a trade's terms, block and funds; a Problem if their currencies differ."""
     currency = block.price.currency
     for number, part in enumerate(parts):
         foreign = [money for money in _moneys(part) if money != currency]

@@ -1,4 +1,4 @@
-"""When a trade settles, by what its two sides have agreed."""
+"""Calculates a trade's settlement date by the agreed rules."""
 
 from datetime import date
 

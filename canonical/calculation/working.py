@@ -1,4 +1,4 @@
-"""How a figure came about, told step by step so that both sides can do it again by hand."""
+"""The working of a calculation: its steps, written out so that both sides can repeat them by hand."""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -66,13 +66,13 @@ def steps_of_funds(working: Working, accounts: Sequence[FundAccount]) -> list[Wo
 
 
 def exact_text(value: Decimal) -> str:
-    """`value` as digits, of more than 10 decimals the first 10 and an ellipsis."""
+    """Format a decimal, truncated to 10 decimals with an ellipsis if it has more."""
     whole, point, fraction = plain(value).partition(".")
     return f"{whole}{point}{fraction[:EXACT_DECIMALS_MAX]}{'…' if fraction[EXACT_DECIMALS_MAX:] else ''}"
 
 
 def tariff_text(tariff: Tariff, gross: Decimal, quantity: Decimal) -> str:
-    """What a commission is computed from: "56910000 x 0.001, at most 50000, less 10 %"."""
+    """Format the formula of a commission: "56910000 x 0.001, at most 50000, less 10 %"."""
     if tariff.applied is Bands.MARGINAL:
         parts = amounts_in(tariff.bands, gross)
         told = " + ".join(f"{plain(amount)} x {plain(rate)}" for amount, rate in parts) or "0"
@@ -84,7 +84,7 @@ def tariff_text(tariff: Tariff, gross: Decimal, quantity: Decimal) -> str:
 
 
 def fee_text(fee: FeeRule, gross: Decimal, quantity: Decimal) -> str:
-    """What a fee is computed from."""
+    """Format the formula of a fee, with its minimum and maximum."""
     return _parts_text(fee, gross, quantity) + "".join(_limits(fee))
 
 

@@ -2,19 +2,19 @@
 
     apply(view, entry, rules, contract) -> Decision
 
-`view` looks up records of the state by key, `rules` gives those of a trade date, `Decision.changes` says
-which records are new: None deletes one. A version lives in a directory of its own and is never changed once
-a network has used it; a later one may build on its modules, as its identity covers all of them.
+`view` looks up state records by key, `rules` returns the rules of a trade date, and `Decision.changes` holds
+the new records: None deletes one. Each version has its own directory and never changes once a network has
+used it; a later one may import its modules, as its identity covers all of them.
 
-    halves_of(view, submission) -> the sides of trades that an accepted submission speaks of
+    halves_of(view, submission) -> the sides of trades that an accepted submission refers to
     forget(view, halves) -> changes
 
-These take out of the state what both sides have destroyed. They too run at one place of the ledger at every
-entitled node, so that the states stay equal. Which version judges an entry is decided on the ledger.
+These remove from the state the data that both sides have destroyed. They too run at the same ledger position
+on every entitled node, so that the states stay equal. The ledger decides which version applies to an entry.
 
     Reminding.due(view, place, rules, now) -> Reminder
 
-tells a node what it has to say once a deadline has passed.
+returns the reminder that a node must submit once a deadline has passed.
 """
 
 from collections.abc import Callable
@@ -46,16 +46,16 @@ CONTRACTS = {
     "matching/4": matching_v4.apply,
 }
 NEWEST = "matching/4"
-"""What new networks begin with."""
+"""The matching version that new networks start with."""
 
 DRAFTS = frozenset[str]()
 """Versions that may still change: a plan can name one for a trial, and no member can vote for it."""
 
 SPEAKING_FIRST = frozenset({"matching/4"})
-"""Versions by which each side speaks before it hears, where its rules say so (canonical.hearing)."""
+"""Versions whose rules can withhold amounts until a side has stated its own (canonical.hearing)."""
 
 WITH_MARKETS = frozenset({"matching/4"})
-"""Versions that know markets, and what canonical/trade.py has since them."""
+"""Versions that support markets, and the fields added to canonical/trade.py with them."""
 
 FORGET = {
     "matching/1": forgetting_v1.forget,
@@ -73,10 +73,10 @@ HALVES_OF = {
 
 @dataclass(frozen=True, slots=True)
 class Reminding:
-    """How a node finds what deadlines are about.
+    """The functions of a matching version that find open trades at a deadline.
 
-    days_from, days_end: the keys of the state between which the trade dates with something open stand, from
-    a date on. day_of_key: a trade date, broker and investor. due: what is to be said about them at a time.
+    days_from, days_end: the range of state keys of the trade dates with open trades, from a date on.
+    day_of_key: parses such a key into trade date, broker and investor. due: finds the next reminder.
     """
 
     days_from: Callable[[date], str]
@@ -86,7 +86,7 @@ class Reminding:
 
 
 class Due(Protocol):
-    """What finds the next reminder."""
+    """The signature of a function that finds the next reminder."""
 
     def __call__(
         self,
@@ -97,7 +97,7 @@ class Due(Protocol):
         markets: tuple[Market, ...] = (),
         calendars: tuple[Calendar, ...] = (),
     ) -> Reminder | None:
-        """What is to be said about a place at a time, by the network's clock, with its markets."""
+        """Return the reminder due for a (trade date, broker, investor) at `now`, by the network's clock."""
         ...
 
 
@@ -120,10 +120,10 @@ REMINDING = {
 
 
 def is_list(key: str) -> bool:
-    """Whether the record at a key only lists others: it follows from those, and is nothing that sides attest.
+    """Return whether the record at a key is only an index of others, which the sides do not attest.
 
-    A node that cannot read a destroyed day lacks its halves in lists, and must come to the same about all
-    others.
+    A node that cannot read a destroyed day lacks that day's entries in its indexes, yet must agree on all
+    other records.
     """
     return lists.is_list(key) or key.startswith(records_v4.TRADED_BEGIN)
 

@@ -17,12 +17,11 @@ View = Callable[[str], Canonical | None]
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """A submission in its place: position in the ledger, from 0.
+    """A submission with its context on the ledger. position: from 0.
 
-    time: of the ledger there, aware, in the network's time zone: the only clock that a contract has. It is
-    the same at every node, and at a later entry never earlier. calendars, markets: those of the master data
-    there.
-    digests: of the messages, from where their bytes were read; they are worked out where there are none.
+    time: the ledger's time, aware, in the network's time zone: a contract's only clock. It is the same on
+    every node, and never decreases. calendars, markets: the master data at that position.
+    digests: of the messages, if already known from decoding; otherwise they are computed.
     """
 
     position: int
@@ -35,7 +34,7 @@ class Entry:
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """What a contract makes of an entry. changes: the records to store, None where one is to go."""
+    """The result of applying a contract to an entry. changes: the records to store; None deletes one."""
 
     changes: dict[str, Canonical | None]
     outcomes: tuple[AnyOutcome, ...]
@@ -43,9 +42,9 @@ class Decision:
 
 @dataclass(slots=True)
 class Working:
-    """An overlay on the state while one entry is applied: nothing is changed below it.
+    """An overlay that collects changes to the state while one entry is applied.
 
-    read: what the view was asked already, so that it is asked once.
+    read: the cache of records read from the view.
     """
 
     view: View
@@ -64,19 +63,19 @@ class Working:
         return value
 
     def before(self, key: str, record: type[Record]) -> Record | None:
-        """The record at `key`, which was asked for before, as it was before the entry."""
+        """Return the record at `key` as it was before the entry. It must have been read already."""
         value = self.read[key]
         assert value is None or isinstance(value, record), f"{key} holds {type(value).__name__}"
         return value
 
     def must(self, key: str, record: type[Record]) -> Record:
-        """The record at `key`, which is there unless the state is broken."""
+        """Return the record at `key`, which must exist."""
         value = self.get(key, record)
         assert value is not None, f"{key} is missing"
         return value
 
     def know_absent(self, *keys: str) -> None:
-        """Take it that nothing is stored at `keys`: the view need not be asked."""
+        """Record that nothing is stored at `keys`, to save reading the view."""
         self.read |= dict.fromkeys(keys)
 
     def put(self, key: str, value: Canonical) -> None:

@@ -1,4 +1,4 @@
-"""What a diagnosis says, as data: why two sides' figures differ. Words are made of it when it is told."""
+"""The diagnosis of a break as data: why two sides' figures differ. It is worded only when reported."""
 
 from datetime import date
 from enum import StrEnum
@@ -20,7 +20,7 @@ CLOSED_NAMED_MAX = 20  # no ten business days have more holidays among them
 
 
 class Kind(StrEnum):
-    """What kind of cause it is."""
+    """The kind of a cause."""
 
     EXPLAINED = "explained"  # a convention reproduces each side's figure, and the two are different ones
     FOLLOWS = "follows"  # one convention reproduces both, each from figures that differ before
@@ -31,9 +31,9 @@ class Kind(StrEnum):
 
 
 class Aspect(StrEnum):
-    """In what conventions can differ. Beside each the values that a choice has.
+    """A respect in which calculation conventions can differ. The comments list each one's values.
 
-    In the order of the chain of computation: the first in which two conventions differ is where they part.
+    They are in the order of calculation: two conventions diverge at the first aspect in which they differ.
     """
 
     ENTRY = "entry"  # as_given, transposed: two digits that stand side by side have changed places
@@ -66,7 +66,7 @@ CHAIN = tuple(Aspect)
 
 
 class Choice(Canonical):
-    """One aspect, and how a side does it. agreed: as the rules of the relationship say."""
+    """A side's value for one aspect of a calculation. agreed: it is the one in the agreed rules."""
 
     agreed: bool
     aspect: Aspect
@@ -74,9 +74,9 @@ class Choice(Canonical):
 
 
 class Convention(Canonical):
-    """One way to compute a figure: its choices where it departs from the rules or from the other side's.
+    """One way to compute a figure: the choices that depart from the rules or from the counterparty's.
 
-    Without choices it is what the rules say.
+    Without choices it follows the agreed rules.
     """
 
     choices: Annotated[tuple[Choice, ...], Field(max_length=CHOICES_MAX)] = ()
@@ -95,12 +95,12 @@ class View(Canonical):
 
 
 class Cause(Canonical):
-    """Why one field differs. field: of the names in canonical/rules/compared.py, or "account".
+    """The cause of a difference in one field. field: a name in canonical/rules/compared.py, or "account".
 
-    block: whether it differs in the block. accounts: the funds in which it does for this reason, in order.
-    more_accounts: how many more there are. fee: which, where the field is "fees". currency: of an amount.
-    parts_at: the first step at which the two sides part. follows: the fields before it that explain it.
-    closed: of settlement dates that one side counts without holidays, the holidays in question.
+    block: whether it differs in the block. accounts: the funds in which it differs for this reason, in order.
+    more_accounts: how many more there are. fee: the kind, if the field is "fees". currency: of an amount.
+    parts_at: the first step at which the sides diverge. follows: the earlier fields that explain it.
+    closed: the holidays that one side ignored in counting the settlement date.
     """
 
     kind: Kind
@@ -118,9 +118,10 @@ class Cause(Canonical):
 
 
 class Diagnosis(Canonical):
-    """The causes in the order of the chain of computation: the first is where the two sides part first.
+    """The causes of a break in the order of calculation, beginning where the sides first diverge.
 
-    more_causes: how many were left out. funds, funds_looked_at: of those that either side names.
+    more_causes: how many were left out. funds: how many either side names. funds_looked_at: how many of them
+    were examined.
     """
 
     causes: Annotated[tuple[Cause, ...], Field(min_length=1, max_length=CAUSES_MAX)]
@@ -133,7 +134,7 @@ class Diagnosis(Canonical):
         return next(iter(self.causes_of(field, account)), None)
 
     def causes_of(self, field: str, account: str | None) -> tuple[Cause, ...]:
-        """All of them: of fees there is one for each kind."""
+        """Return all causes of one difference: fees have one for each kind."""
         return tuple(
             cause
             for cause in self.causes

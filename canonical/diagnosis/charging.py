@@ -1,4 +1,4 @@
-"""What all charges have in common: a level, a rounding, and the spread of what is charged on the block."""
+"""The conventions common to all charges: level, rounding, and spreading a block's charge over funds."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

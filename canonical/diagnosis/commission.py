@@ -1,4 +1,4 @@
-"""Commission, in all the ways in which a table of rates is read."""
+"""Diagnoses differences in commission by trying the customary readings of a tariff."""
 
 from collections.abc import Callable, Sequence
 from decimal import Decimal

@@ -1,4 +1,4 @@
-"""Consumption tax: on what, at which rate, on which level, and whether it stands where it belongs."""
+"""Diagnoses differences in consumption tax: its base, rate and level, and the field it is stated in."""
 
 from collections.abc import Callable
 from decimal import Decimal

@@ -1,4 +1,4 @@
-"""Where the two sides differ, field by field, with both values."""
+"""Lists the fields in which the two sides differ, with both values."""
 
 from collections.abc import Iterator, Sequence
 

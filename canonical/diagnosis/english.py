@@ -1,4 +1,4 @@
-"""What a cause is in English words."""
+"""Explains the cause of a break in English."""
 
 from canonical.amounts import FeeKind
 from canonical.diagnosis.cause import Aspect, Cause, Choice, Kind, View
@@ -213,12 +213,12 @@ _INPUTS = {
 
 
 def field_of(cause: Cause) -> str:
-    """What differs: "consumption tax", "stamp duty"."""
+    """Return the English name of the differing field: "consumption tax", "stamp duty"."""
     return FEES[cause.fee] if cause.fee is not None else FIELD_NAMES[cause.field]
 
 
 def ways(cause: Cause, view: View) -> str:
-    """What one side does where the two part: "truncates", "charges 12 bp and rounds up"."""
+    """Describe how one side calculates differently: "truncates", "charges 12 bp and rounds up"."""
     choices = parting(cause, view)
     return " and ".join(_phrase(cause, choice) for choice in choices) or "computes it as agreed"
 

@@ -1,4 +1,4 @@
-"""Fees besides commission and consumption tax, each kind by itself."""
+"""Diagnoses differences in fees other than commission and consumption tax, kind by kind."""
 
 from collections.abc import Callable
 from decimal import Decimal

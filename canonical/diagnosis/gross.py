@@ -1,4 +1,4 @@
-"""Gross amounts: quantity times price, in all the ways in which that becomes money."""
+"""Diagnoses differences in gross amounts by trying the customary ways to compute quantity times price."""
 
 from collections.abc import Sequence
 from decimal import Decimal

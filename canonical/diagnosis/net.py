@@ -1,4 +1,4 @@
-"""Net amounts: which parts are in them, and with which sign."""
+"""Diagnoses differences in net amounts: which parts they include, and with which sign."""
 
 from decimal import Decimal
 

@@ -1,4 +1,4 @@
-"""Average prices: to how many decimals, which way, or written in another unit or with transposed digits."""
+"""Diagnoses differences in average prices: decimals, rounding, another unit, or transposed digits."""
 
 from collections.abc import Iterator, Sequence
 from decimal import Decimal

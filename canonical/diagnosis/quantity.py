@@ -1,4 +1,4 @@
-"""Quantities: in lots instead of units, booked twice, or with transposed digits."""
+"""Diagnoses differences in quantities: lots instead of units, double booking, or transposed digits."""
 
 from decimal import Decimal
 

@@ -1,4 +1,4 @@
-"""Settlement dates: so many days after the trade, of which calendar."""
+"""Diagnoses differences in settlement dates: the number of days, and the calendar."""
 
 from collections.abc import Iterator
 from datetime import date, timedelta

@@ -1,4 +1,4 @@
-"""What the two sides say of one trade, as it comes in, and as it is computed with."""
+"""The two sides' statements of one trade, as received and as prepared for diagnosis."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""What each side says and nobody computes with: side, security, market, dates, funds, quantities, prices."""
+"""Diagnoses differences in stated fields: side, security, market, dates, funds, quantities, prices."""
 
 from collections.abc import Iterator, Sequence
 from datetime import date

@@ -1,4 +1,4 @@
-"""A tariff, and what becomes of it where one of its parts is taken otherwise."""
+"""Variants of a tariff, each with one of its parts applied differently."""
 
 from collections.abc import Callable, Iterator, Mapping
 from decimal import Decimal

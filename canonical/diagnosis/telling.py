@@ -1,4 +1,4 @@
-"""Causes put together: funds that part for one reason are told as one."""
+"""Groups causes: funds that differ for the same reason are reported together."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

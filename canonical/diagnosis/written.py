@@ -1,4 +1,4 @@
-"""Figures and names as both languages write them."""
+"""Formatting of figures and names shared by the English and Japanese explanations."""
 
 from decimal import Decimal
 
@@ -17,15 +17,15 @@ OF_THE_TRADE = (
     "settlement_date",
     "price",
 )
-"""Where the block has them, they are the whole trade's, and no fund is named."""
+"""Fields that belong to the whole trade: if the block differs in one, no fund is named."""
 
 
 Names = tuple[str, str]
-"""What the two are called whose figures differ: the broker's side first."""
+"""The names of the two parties whose figures differ, the broker's side first."""
 
 
 def grouped(text: str) -> str:
-    """A figure with its thousands set apart; what is none stays as it is."""
+    """Add thousands separators to a figure; return any other text unchanged."""
     digits, _, currency = text.partition(" ")
     if not digits.lstrip("-").replace(".", "", 1).isdigit():
         return text
@@ -35,13 +35,13 @@ def grouped(text: str) -> str:
 
 
 def shown(cause: Cause) -> tuple[str, str]:
-    """Both figures, numbers with their thousands set apart."""
+    """Return the broker's and the investor's value, numbers with thousands separators."""
     texts = cause.broker.figure, cause.investor.figure
     return (grouped(texts[0]), grouped(texts[1])) if cause.field in FIGURES else texts
 
 
 def named(cause: Cause) -> tuple[tuple[str, ...], int]:
-    """The funds that a text names, and how many more there are; none where the trade itself is meant."""
+    """Return the funds to name in a text and the number of further ones; none for a trade-level field."""
     if cause.block and cause.field in OF_THE_TRADE:
         return (), 0
     accounts = cause.accounts[:ACCOUNTS_WRITTEN_MAX]
@@ -49,14 +49,14 @@ def named(cause: Cause) -> tuple[tuple[str, ...], int]:
 
 
 def parting(cause: Cause, view: View) -> tuple[Choice, ...]:
-    """The choices of a side's first convention, but for those that the other side makes too."""
+    """Return the choices of a side's first convention that the counterparty does not share."""
     other = cause.investor if view is cause.broker else cause.broker
     alike = other.conventions[0].choices if other.conventions else ()
     return tuple(choice for choice in view.conventions[0].choices if choice not in alike)
 
 
 def is_transposed(cause: Cause) -> bool:
-    """Whether the two figures are the same but for two neighbouring digits that have changed places."""
+    """Return whether the two figures differ only by two swapped adjacent digits."""
     choices = cause.broker.conventions[0].choices if cause.broker.conventions else ()
     return bool(choices) and choices[0].aspect is Aspect.ENTRY
 
@@ -73,5 +73,5 @@ def has_uncompared_inputs(cause: Cause) -> bool:
 
 
 def hundredths(choice: Choice, per: int) -> str:
-    """A rate as so many parts: of 10,000 for basis points, of 100 for percent."""
+    """Format a rate multiplied by `per`: 10,000 for basis points, 100 for percent."""
     return plain(EXACT.multiply(Decimal(choice.value), Decimal(per)))

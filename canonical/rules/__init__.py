@@ -1,12 +1,12 @@
-"""What the two sides of a relationship have agreed, signed by both: one document, versioned by trade date.
+"""The matching rules of a relationship: one document signed by both sides, versioned by trade date.
 
-    compare          which fields, on which level, with which tolerance, and whose figure then holds
+    compare          which fields, on which level, with which tolerance, and whose figure then applies
     average_price, gross, commission, consumption_tax, fees, settlement       the shared calculation
-    allocation       how a block is split among funds
-    agreeing         who must say what before a trade is agreed
-    deadlines        when what is open is told again
+    allocation       how a block is allocated to funds
+    agreeing         who must confirm or affirm before a trade is agreed
+    deadlines        when open trades are reported again
 
-What a document leaves out has the value that stands here: everything compared exactly, nothing calculated.
+Omitted settings take the defaults given here: everything is compared exactly, and nothing is calculated.
 """
 
 from datetime import date
@@ -48,7 +48,7 @@ PROVISIONAL_AFTER_SECONDS_MAX = 86_400  # a day: what nobody confirms for longer
 
 
 class Way(StrEnum):
-    """How the two sides come to agree (Japan's ISUP and IDEL; affirmation; NISP)."""
+    """The workflow by which the two sides agree a trade (Japan's ISUP and IDEL; affirmation; NISP)."""
 
     CENTRAL_MATCHING = "central_matching"  # both calculate, the contract compares; an affirmation does too
     AFFIRMATION = "affirmation"  # the broker confirms, the investor affirms
@@ -56,7 +56,7 @@ class Way(StrEnum):
 
 
 class Resolution(StrEnum):
-    """What the contract does about a difference that a convention explains."""
+    """The contract's response to a difference that a convention explains."""
 
     TELL = "tell"  # say what it is
     PROPOSE = "propose"  # and what the figures are by these rules: either side adopts them with one message
@@ -67,16 +67,15 @@ def _if_true(value: bool | None) -> bool | None:  # noqa: FBT001 - the form of p
 
 
 class Agreeing(Clause):
-    """Who must say what.
+    """The rules on who must confirm or affirm a trade.
 
     auto_affirm: a confirmation that the shared calculation reproduces is affirmed without the investor.
     confirm_by_calculation: the shared calculation confirms for the broker, once block and allocation match.
-    resolve: what happens about a difference.
-    trust_bank_affirms: the investor's trust bank affirms the broker's figures too, by matching/3 and later
-    versions, unless a trade's matching model leaves it out.
-    own_figures_first: each side hears commission, tax, fees and net amount of the other once it has stated
-    its own, by matching/4 and later versions. False is as if it were not there: earlier releases do not know
-    it.
+    resolve: the response to a difference.
+    trust_bank_affirms: the investor's trust bank also affirms the broker's figures, from matching/3 on,
+    unless a trade's matching model leaves it out.
+    own_figures_first: each side sees the other's commission, tax, fees and net amount only after stating its
+    own, from matching/4 on. False is stored as absent: earlier releases do not know the field.
     """
 
     way: Way = Way.CENTRAL_MATCHING
@@ -88,7 +87,7 @@ class Agreeing(Clause):
 
     @property
     def speaks_first(self) -> bool:
-        """Whether both sides calculate, and each speaks before it hears."""
+        """Whether both sides calculate, and each must state its amounts before it sees the other's."""
         calculates = not (self.auto_affirm or self.confirm_by_calculation)
         return bool(self.own_figures_first) and self.way is Way.CENTRAL_MATCHING and calculates
 
@@ -101,11 +100,11 @@ class Agreeing(Clause):
 
 
 class Rules(Clause):
-    """What one relationship has agreed.
+    """The matching and calculation rules that a broker and an investor have agreed.
 
-    gross: how quantity times price becomes money of the currency's minor units. commission: None where the
-    sides have no table in common: nothing can be calculated then.
-    provisional_after_seconds: how long a result waits for the other side's node before it is told as
+    gross: how quantity times price is rounded to the currency's minor units. commission: None if the sides
+    share no tariff: nothing can be calculated then.
+    provisional_after_seconds: how long a result waits for the counterparty's node before it is reported as
     provisional, from 1 to 86,400; None: it waits for as long as that node is away.
     """
 

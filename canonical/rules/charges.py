@@ -23,21 +23,21 @@ FEES_MAX = 20
 
 
 class Level(StrEnum):
-    """On what a charge is computed."""
+    """The level at which a charge is computed: each fund, or the block."""
 
     FUND = "fund"  # on each fund's own amount
     BLOCK = "block"  # on the whole, and then spread
 
 
 class Bands(StrEnum):
-    """What the band of an amount is applied to."""
+    """The way in which a tariff's bands apply to an amount."""
 
     WHOLE = "whole"  # the amount's band, to all of it
     MARGINAL = "marginal"  # each band to the part of the amount that lies in it
 
 
 class Discounted(StrEnum):
-    """When a discount is taken off."""
+    """The point at which a discount is applied: before or after minimum and maximum."""
 
     LAST = "last"  # off what minimum and maximum have left: less than the minimum can be paid
     FIRST = "first"  # off what the bands give: nobody pays less than the minimum
@@ -95,7 +95,7 @@ def _assert_limits(minimum: Decimal | None, maximum: Decimal | None) -> None:
 
 
 class Commission(Clause):
-    """tariffs: the first that fits an order holds; where none does, nothing can be calculated."""
+    """The commission rules. tariffs: the first that fits an order applies; without one, no calculation."""
 
     level: Level = Level.FUND
     rounding: Mode = Mode.DOWN
@@ -104,7 +104,7 @@ class Commission(Clause):
 
 
 class TaxRate(Clause):
-    """since: the first trade date that it is for."""
+    """A consumption tax rate. since: the first trade date to which it applies."""
 
     since: date
     rate: Fraction
@@ -119,7 +119,7 @@ _JAPAN = (  # Consumption Tax Act; local consumption tax included
 
 
 class ConsumptionTax(Clause):
-    """On commission and, where `on_fees` says so, on the other fees. rates: by trade date, oldest first."""
+    """The rules for consumption tax on commission and, with `on_fees`, on fees. rates: oldest first."""
 
     level: Level = Level.FUND
     rounding: Mode = Mode.DOWN

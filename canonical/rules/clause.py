@@ -1,4 +1,4 @@
-"""What every part of the rules builds on: as it was written, so that what it leaves out is known."""
+"""The base class of all parts of the rules, which remembers the fields that were stated."""
 
 from collections.abc import Mapping
 from typing import Any, Never, Self
@@ -24,10 +24,10 @@ class Clause(BaseModel):
         return in_order(handler(source))
 
     def model_copy(self, *, update: Mapping[str, Any] | None = None, deep: bool = False) -> Self:
-        """The same with other values of some fields; itself where none is another, since it never changes.
+        """Return a copy with some fields replaced; the object itself if nothing changes.
 
-        The latest copy is kept: what two sides leave open is settled alike for each of their trades. What was
-        worked out of the fields is left behind: it may be otherwise now.
+        The latest copy is cached, because the same defaults are filled in for each trade of a relationship.
+        Cached properties are not copied: they may no longer be right.
         """
         changes = {name: value for name, value in (update or {}).items() if getattr(self, name) is not value}
         if not changes:

@@ -48,7 +48,7 @@ SETTLEMENT_FIELDS = (
 )
 TOTAL_FIELDS = ("gross", "commission", "consumption_tax", "net")
 NUMBERS = ("quantity", "price", "gross", "commission", "consumption_tax", "accrued", "net")
-"""What can match within tolerance: all else is equal or it is not. Fees stand as kinds with amounts."""
+"""The fields that can match within tolerance; all others, including fees, must be equal."""
 
 
 class _Compared(Clause):
@@ -69,7 +69,7 @@ class _Compared(Clause):
 
     @cached_property
     def tolerances(self) -> dict[str, Tolerance]:
-        """By field, in order."""
+        """The tolerance of each field, in order."""
         return {name: getattr(self, name) for name in type(self).model_fields}
 
     @cached_property
@@ -90,7 +90,7 @@ class _Compared(Clause):
 
 
 class BlockCompared(_Compared):
-    """The block, of the names in BLOCK_FIELDS."""
+    """The tolerance for each field of the block (BLOCK_FIELDS)."""
 
     side: Tolerance = EXACT
     instrument: Tolerance = EXACT
@@ -105,7 +105,7 @@ class BlockCompared(_Compared):
 
 
 class FundCompared(_Compared):
-    """Each fund, of the names in FUND_FIELDS."""
+    """The tolerance for each field of a fund (FUND_FIELDS)."""
 
     side: Tolerance = EXACT
     instrument: Tolerance = EXACT
@@ -132,7 +132,10 @@ class FundCompared(_Compared):
 
 
 class SettlementCompared(_Compared):
-    """How each fund settles, of the names in SETTLEMENT_FIELDS. What differs is told, and parts nobody."""
+    """The tolerance for each settlement detail (SETTLEMENT_FIELDS).
+
+    By default differences are only reported.
+    """
 
     settlement_place: Tolerance = TOLD
     standing_instruction: Tolerance = TOLD
@@ -149,7 +152,7 @@ class _FundWithSettlement(SettlementCompared, FundCompared):
 
 
 class TotalCompared(_Compared):
-    """Sums over all funds, of the names in TOTAL_FIELDS: what each may be off, many together may not."""
+    """The tolerances for sums over all funds (TOTAL_FIELDS), which limit accumulated deviations."""
 
     gross: Tolerance = NOT_USED
     commission: Tolerance = NOT_USED
@@ -158,9 +161,9 @@ class TotalCompared(_Compared):
 
 
 class Compare(Clause):
-    """What is compared on each level.
+    """The tolerances on each level: block, fund, totals and settlement details.
 
-    settlement: of each fund, by matching/3 and later versions. None: as SettlementCompared has it.
+    settlement: for each fund, from matching/3 on. None: the defaults of SettlementCompared.
     """
 
     block: BlockCompared = BlockCompared()
@@ -170,7 +173,7 @@ class Compare(Clause):
 
     @cached_property
     def with_settlement(self) -> "Compare":
-        """The same, with the settlement details among the fields of a fund."""
+        """These tolerances, with the settlement details added to the fields of a fund."""
         parts = (self.fund, self.settlement or SettlementCompared())
         fields = {name: tolerance for part in parts for name, tolerance in part.tolerances.items()}
         return self.model_copy(update={"fund": _FundWithSettlement(**fields)})

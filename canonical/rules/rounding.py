@@ -12,7 +12,7 @@ DECIMALS_MAX = 10
 
 
 class Mode(StrEnum):
-    """Which way; magnitudes, so that a credit rounds as a debit does, except for floor and ceiling."""
+    """A rounding mode. All but floor and ceiling round the magnitude, so credits round like debits."""
 
     DOWN = "down"  # truncated, 切り捨て
     UP = "up"  # away from zero, 切り上げ
@@ -30,7 +30,7 @@ DECIMAL_MODES: dict[Mode, str] = {
     Mode.FLOOR: ROUND_FLOOR,
     Mode.CEILING: ROUND_CEILING,
 }
-"""What `decimal` calls each."""
+"""The constant of the `decimal` module for each mode."""
 
 
 class PriceRounding(Clause):

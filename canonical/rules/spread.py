@@ -1,4 +1,4 @@
-"""How what belongs to a block is divided among its funds: quantities, and charges computed on the whole."""
+"""Rules for dividing a block's quantity and block-level charges among its funds."""
 
 from enum import StrEnum
 
@@ -7,14 +7,14 @@ from canonical.rules.figures import Units
 
 
 class By(StrEnum):
-    """In proportion to what a charge is spread."""
+    """The basis on which a block's charge is spread over its funds."""
 
     QUANTITY = "quantity"
     GROSS = "gross"
 
 
 class Remainder(StrEnum):
-    """Who gets the units, or the smallest units of money, that are left when all parts are cut off."""
+    """The rule for distributing the units of quantity or money left after truncating all parts."""
 
     LARGEST_FUND = "largest_fund"  # one fund gets all of them: that with the largest order
     LARGER_FRACTION = "larger_fraction"  # one each, by the fraction that was cut off, the largest first
@@ -23,16 +23,16 @@ class Remainder(StrEnum):
 
 
 class Spread(Clause):
-    """How a charge on the block becomes the funds'. remainder: None leaves it to the contract's version."""
+    """The rule for spreading a block's charge over its funds. remainder: None for the version's default."""
 
     by: By = By.GROSS
     remainder: Remainder | None = None
 
 
 class Allocation(Clause):
-    """How a block that was done in part is split: in proportion to the orders, cut to lots.
+    """The rule for allocating a partly filled block: pro rata to the orders, truncated to lots.
 
-    lot: the trading unit. remainder: whose the lots are that are left.
+    lot: the trading unit. remainder: which funds get the remaining lots.
     """
 
     lot: Units | None = None

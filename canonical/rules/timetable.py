@@ -1,4 +1,4 @@
-"""When things are due: settlement in business days, and the deadlines of a trade date by the clock."""
+"""Timing rules: the settlement cycle in business days, and the deadlines of a trade date."""
 
 from datetime import time
 from functools import lru_cache
@@ -16,25 +16,25 @@ KNOWN_MAX = 100
 
 
 class Settlement(Clause):
-    """days: business days from trade to settlement; Japanese shares settle on T+2. calendar: whose days."""
+    """The settlement cycle: `days` business days of `calendar`. Japanese shares settle on T+2."""
 
     days: Annotated[int, Field(ge=0, le=SETTLEMENT_DAYS_MAX)] = 2
     calendar: Code = "JPX"
 
 
 class Deadlines(Clause):
-    """At what times of the trade date, by the network's clock, each side hears what is not matched yet.
+    """The times of the trade date, by the network's clock, at which unmatched trades are reported.
 
-    Asset managers want confirmed data by 16:00; the exchange closes at 15:30. allege_at_once: each side also
-    hears at once of what the other has said and it has not, and not first at the next deadline. What comes
-    when the last deadline of its trade date has passed is always told at once.
+    Asset managers want confirmed data by 16:00; the exchange closes at 15:30. allege_at_once: a trade is
+    alleged to the side that has not submitted it at once, not at the next deadline. After the last deadline
+    of its trade date, a trade is always alleged at once.
     """
 
     remind_at: Annotated[tuple[time, ...], Field(max_length=DEADLINES_MAX)] = ()
     allege_at_once: bool = False
 
     def beside(self, own: "Deadlines") -> "Deadlines":
-        """These times, for rules that name none; they may still have things told at once."""
+        """Return these times for rules that name none, keeping `allege_at_once` if either sets it."""
         return _deadlines(self.remind_at, self.allege_at_once or own.allege_at_once)
 
     @model_validator(mode="after")
@@ -52,5 +52,5 @@ class Deadlines(Clause):
 
 @lru_cache(KNOWN_MAX)
 def _deadlines(remind_at: tuple[time, ...], allege_at_once: bool) -> Deadlines:  # noqa: FBT001 - asked for by place
-    """Those of a network are asked for with each of its messages."""
+    """Build deadlines, cached: a network's are needed for each of its messages."""
     return Deadlines(remind_at=remind_at, allege_at_once=allege_at_once)

@@ -1,6 +1,6 @@
-"""How unlike two figures may be and yet match: the industry's six tolerance codes (DTCC CTM, level 2).
+"""Matching tolerances: the industry's six tolerance codes (DTCC CTM, level 2).
 
-A seventh is for settlement details alone, which match whatever they are until the sides agree otherwise.
+A seventh, TELL, is only for settlement details, which by default are reported but never prevent a match.
 """
 
 from decimal import Decimal
@@ -15,7 +15,7 @@ from canonical.rules.figures import Deviation, Percent
 
 
 class Code(StrEnum):
-    """The codes. Limits belong to what matches."""
+    """A tolerance code. Limits are inclusive."""
 
     EXCT = "EXCT"  # equal
     PTOL = "PTOL"  # within a percentage of the larger figure
@@ -27,7 +27,7 @@ class Code(StrEnum):
 
 
 class Holder(StrEnum):
-    """Whose figure holds where two match within tolerance and are not equal."""
+    """The party whose figure applies when two unequal figures match within tolerance."""
 
     INVESTOR = "investor"
     BROKER = "broker"
@@ -47,11 +47,11 @@ _BOUNDS = ("percent", "maximum", "below", "above")
 
 
 class Tolerance(Clause):
-    """What is asked of one field. A document may write the code alone: `quantity = "EXCT"`.
+    """The tolerance for one field. A document may write the code alone: `quantity = "EXCT"`.
 
-    percent: of the larger of the two magnitudes, so that it does not matter whose is whose. maximum: an
-    absolute one, beside the percentage. below, above: how far the broker's figure may lie on either side of
-    the investor's. holds: whose figure counts where they are unequal.
+    percent: of the larger magnitude, so that it is symmetric. maximum: an absolute limit in addition to the
+    percentage. below, above: how far the broker's figure may lie on either side of the investor's. holds:
+    whose figure applies if they are unequal.
     """
 
     code: Code = Code.EXCT
@@ -79,7 +79,7 @@ class Tolerance(Clause):
 
     @property
     def compares(self) -> bool:
-        """Whether unlike figures can part the sides."""
+        """Whether different values can prevent a match."""
         return self.code not in (Code.NUFM, Code.CPOP, Code.TELL)
 
     @property
@@ -94,5 +94,5 @@ TOLD = Tolerance(code=Code.TELL)
 
 
 def yen(limit: int) -> Tolerance:
-    """So much money more or less, the limit included."""
+    """Build a tolerance of plus or minus `limit`, inclusive."""
     return Tolerance(code=Code.MNMX, below=Decimal(limit), above=Decimal(limit))

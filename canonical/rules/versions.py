@@ -1,6 +1,6 @@
-"""The rules of one relationship as both sides have agreed on them one after the other, by trade date.
+"""The successive versions of a relationship's rules, by trade date.
 
-Where they name no deadlines, those of the network hold.
+If they name no deadlines, the network's apply.
 """
 
 from dataclasses import dataclass
@@ -12,7 +12,7 @@ from canonical.rules.timetable import Deadlines
 
 
 class RulesOn(Protocol):
-    """What a contract is given: the rules that hold for a trade date. Rules alone hold for all."""
+    """A source of the rules for a trade date. A plain `Rules` applies to all dates."""
 
     def on(self, trade_date: date) -> Rules:
         """The rules of a trade date."""
@@ -21,10 +21,10 @@ class RulesOn(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class RulesVersions:
-    """founding: the first rules, for all trade dates. later: what followed, each with its first trade date.
+    """The history of a relationship's rules. founding: the first. later: each with its first trade date.
 
-    deadlines: the network's, likewise. In the order in which they were agreed: of several that a trade date
-    falls under, the last one holds.
+    deadlines: the network's, likewise. Both are in the order in which they were agreed: of several that cover
+    a trade date, the last one applies.
     """
 
     founding: Rules

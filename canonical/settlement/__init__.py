@@ -1,1 +1,4 @@
-"""From agreed to settled: what custodians are told about a trade. Pure, as all of canonical."""
+"""Settlement of agreed trades: instructions to custodians, and their responses.
+
+Pure, like all of canonical.
+"""

@@ -1,9 +1,9 @@
-"""What the two sides of a final trade have agreed on for each fund: the figures that are settled.
+"""Derives the figures to settle for each fund of an agreed trade.
 
-    agreed_funds(result, submissions, earlier) -> the figures of each fund, with how both sides settle
+    agreed_funds(result, submissions, earlier) -> each fund's figures and both sides' settlement details
 
-The broker's figures count, or where it has stated none the shared calculation's or the investor's own. Where
-the sides match within tolerance, the result says which figure holds.
+The broker's figures apply; without them the investor's, else the shared calculation's. If the sides match
+within tolerance, the result says which figure applies.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -25,11 +25,11 @@ _WITH_FUNDS = (Confirmation, InvestorCalculation, AllocationInstruction)
 
 @dataclass(frozen=True, slots=True)
 class AgreedFund:
-    """One fund's part. price: None where it has several. common: a reference that both sides know.
+    """One fund's agreed allocation. price: None if it has several. common: a reference both sides know.
 
-    sides: where each side's securities lie, by that side's own messages. place: the broker's, else the
-    investor's. statements: what each side states, also about the other. last_known: each side's details as
-    the other has stated them last, also in a message that it has corrected since.
+    sides: each side's settlement details, from its own messages. place: the broker's, else the investor's.
+    statements: the details that each side states, also about the other. last_known: each side's details as
+    last stated by the other, even in a message corrected since.
     """
 
     account: FundAccount
@@ -48,7 +48,7 @@ class AgreedFund:
     last_known: dict[Role, SettlementSide | None] = field(default_factory=dict)
 
     def details_for(self, role: Role) -> "InstructedDetails":
-        """Return the settlement details for one side's instruction, before its book completes them."""
+        """Return the settlement details for one side's instruction, before its SSIs complete them."""
         other = next(one for one in Role if one is not role)
         ours, theirs = (self.statements.get(one, Settlement()) for one in (role, other))
         return InstructedDetails(
@@ -71,9 +71,9 @@ class InstructedDetails(TypedDict):
 def agreed_funds(
     result: Result, submissions: Iterable[Submission], earlier: Iterable[Submission] = ()
 ) -> tuple[AgreedFund, ...]:
-    """What holds for each fund of an agreed trade. submissions: those that the result rests on.
+    """Return the figures of each fund of an agreed trade. submissions: those the result is based on.
 
-    earlier: what was said of the trade before, in order: who only affirms does not repeat how funds settle.
+    earlier: the trade's earlier submissions, in order: an affirmation does not repeat settlement details.
     """
     said = [(one.source, message) for one in submissions for message in one.messages]
     before = [message for one in earlier for message in one.messages]
@@ -90,7 +90,7 @@ _Said = Sequence[tuple[str, Message]]
 def _agreed(
     result: Result, states: Sequence[FundState], said: _Said, before: Sequence[Message]
 ) -> AgreedFund:
-    """One fund, in as many parts as it was confirmed."""
+    """Combine the confirmed parts of one fund."""
     account = states[0].account
     sources = tuple(source for state in states for source in state.sources)
     resting = [message for raw, message in said if _is_meant(raw, message, sources)]
@@ -121,7 +121,7 @@ def _is_meant(raw: str, message: Message, sources: Iterable[Source]) -> bool:
 
 
 def _figures(result: Result, account: FundAccount, resting: Sequence[Message]) -> tuple[FundFigures, ...]:
-    """The parts of a fund, by whoever's word counts."""
+    """Return a fund's parts from the confirmation, else the investor's or the shared calculation."""
     key = account_key(account)
 
     def of(funds: Iterable[FundFigures]) -> tuple[FundFigures, ...]:
@@ -169,7 +169,7 @@ _AMOUNTS = ("gross", "commission", "consumption_tax", "accrued")
 
 
 def _held(figures: dict[str, Any], differences: Iterable[Difference]) -> dict[str, Any]:
-    """The same with those that hold where the sides are apart within tolerance."""
+    """Replace the figures that differ within tolerance by those that apply."""
     currency = figures["net"].currency
     found = dict(figures)
     for one in differences:
@@ -189,7 +189,7 @@ def _held(figures: dict[str, Any], differences: Iterable[Difference]) -> dict[st
 
 
 def _amount(text: str) -> Decimal:
-    """An amount as results have it: with its currency where that is not the price's."""
+    """Parse an amount from a result, which may be followed by its currency."""
     return Decimal(plain(Decimal(text.partition(" ")[0])))
 
 

@@ -1,4 +1,4 @@
-"""What a custodian or depository answers to an instruction: how it stands there, and what has settled."""
+"""A custodian's or depository's response to an instruction: its statuses, and the settled part."""
 
 from datetime import date
 from typing import Annotated
@@ -16,7 +16,7 @@ Text = Annotated[str, Field(max_length=2_000)]
 
 
 class Stage(Term):
-    """How an instruction, or the wish to take it back, stands (MT 25D, sese.024)."""
+    """The status of an instruction or of its cancellation at the custodian (MT 25D, sese.024)."""
 
     ACCEPTED = "accepted"
     PROCESSING = "processing"
@@ -28,26 +28,26 @@ class Stage(Term):
     CANCELLED = "cancelled"
     CANCEL_PENDING = "cancel_pending"
     CANCEL_REFUSED = "cancel_refused"
-    CANCEL_ASKED = "cancel_asked"  # the other side wants to cancel: it takes our word, too
+    CANCEL_ASKED = "cancel_asked"  # the counterparty wants to cancel, and needs our consent
     CHANGE_ASKED = "change_asked"
 
 
 class Reason(Canonical):
-    """Why it stands so. code: of the standard's lists, such as DMON. text: in the custodian's words."""
+    """The reason for a status. code: a standard code such as DMON. text: the custodian's narrative."""
 
     code: Annotated[str, Field(max_length=35)] = ""
     text: Text = ""
 
 
 class CustodianStatus(Canonical):
-    """One of the statuses that an answer tells."""
+    """One status in a custodian's response, with its reasons."""
 
     stage: Stage
     reasons: Annotated[tuple[Reason, ...], Field(max_length=REASONS_MAX)] = ()
 
 
 class SettledPart(Canonical):
-    """What has settled, all or a part. remains: what is still to come, where that is said."""
+    """A full or partial settlement. remains: the quantity still to settle, if stated."""
 
     quantity: Quantity
     remains: Quantity | None = None
@@ -56,9 +56,9 @@ class SettledPart(Canonical):
 
 
 class CustodianAnswer(Canonical):
-    """One answer. about: the reference of the instruction or cancellation that it is about.
+    """One response from a custodian. about: the reference of the instruction or cancellation.
 
-    takes_back: what was confirmed as settled has not settled after all.
+    takes_back: it reverses an earlier confirmation of settlement.
     """
 
     reference: Reference

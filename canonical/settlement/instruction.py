@@ -1,4 +1,4 @@
-"""What an institution tells its custodian about one fund's part of an agreed trade, against payment."""
+"""The settlement instruction, against payment, for one fund's allocation of an agreed trade."""
 
 from canonical.amounts import Charge, Fees, Money, Price, Quantity
 from canonical.base import Canonical, Term
@@ -9,40 +9,40 @@ from canonical.trade import SettlementSide, Terms
 
 
 class Function(Term):
-    """What a message to a custodian does (MT 23G)."""
+    """The function of a message to a custodian (MT 23G)."""
 
     NEW = "new"
     CANCEL = "cancel"
 
 
 class Movement(Term):
-    """Which way the securities go, for who instructs."""
+    """The direction of the securities, seen from the instructing firm."""
 
     RECEIVE = "receive"  # MT541, RECE
     DELIVER = "deliver"  # MT543, DELI
 
 
 class QuantityType(Term):
-    """How a security is counted and priced."""
+    """The way in which a security is counted and priced."""
 
     UNITS = "units"  # UNIT, with an actual price
     FACE_AMOUNT = "face_amount"  # FAMT, with a price in percent
 
 
 class CounterpartyClaim(Canonical):
-    """What the counterparty states about how a firm settles. It is compared with the firm's own details."""
+    """A firm's settlement details as its counterparty states them, for comparison with its own."""
 
     place: Reference | None = None
     side: SettlementSide | None = None
 
 
 class SettlementInstruction(Canonical):
-    """One message to a custodian.
+    """A settlement instruction to a custodian, or its cancellation.
 
-    reference: its own. cancels: that of the instruction which it takes back. role: of who instructs. owner:
-    who instructs; counterparty: the other side of the trade. common: a reference that both sides state.
-    price: None where parts of the fund have several. own, other: where the securities of the two sides come
-    from or go to; `own.agent` is the custodian itself. place: the depository.
+    reference: of this message. cancels: the reference of the cancelled instruction. owner, role: the
+    instructing firm and its side of the trade. common: a reference that both sides state.
+    price: None if the fund's parts have several. own, other: the settlement details of the two sides;
+    `own.agent` is the custodian itself. place: the depository.
     quantity_type: set by the node that sends the instruction, and never on the ledger.
     claim: kept only if it differs from the owner's details, which holds the instruction; never on the ledger.
     """

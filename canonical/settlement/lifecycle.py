@@ -36,7 +36,7 @@ class State(Term):
 
 
 class Event(Term):
-    """What can happen to an instruction."""
+    """An event that can change the state of an instruction."""
 
     RELEASED = "released"
     DELIVERED = "delivered"
@@ -109,11 +109,11 @@ _SHOWN: Final = (None, Marker.NAK, Marker.PRECONFIRMED)
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """How far an instruction has come.
+    """The state of an instruction, derived from all of its custodian's responses.
 
-    settled: the quantity. status: the custodian's last one that counts. unknown_codes: those sent since.
-    is_cancellation_refused: the custodian or the network has refused the request to cancel it.
-    cancellation_nak: the network's refusal of that request, until a copy of it arrives.
+    settled: the quantity. status: the custodian's last relevant one. unknown_codes: those received since.
+    is_cancellation_refused: the custodian or the network has rejected the cancellation request.
+    cancellation_nak: the network's rejection of that request, until a copy of the request arrives.
     is_reinstated: the custodian has reported it as cancelled and then as live. Either may be the later one.
     """
 

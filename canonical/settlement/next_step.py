@@ -1,10 +1,10 @@
-"""What a custodian has to be told next about a fund, by what is agreed and what it was told before.
+"""Decides the next message to a custodian for a fund, from the agreed trade and earlier instructions.
 
     next_instruction(due, before) -> SettlementInstruction | None
     standing_of(instruction, answers, is_taken_back=...) -> Standing
 
-An instruction stands until the custodian has confirmed that it is taken back; only then another one takes its
-place. The same due and the same past give the same message, with the same reference, wherever this runs.
+An instruction stays live until the custodian confirms its cancellation; only then is it replaced. The same
+inputs give the same message, with the same reference, on every node.
 """
 
 from collections.abc import Sequence
@@ -18,14 +18,14 @@ from canonical.settlement.lifecycle import Progress, State, progress_of
 
 
 class Standing(Term):
-    """What an instruction's state means for the next message. The store and `--json` have these words."""
+    """An instruction's summary status, which decides the next message. Stored, and shown by `--json`."""
 
-    INCOMPLETE = "incomplete"  # nobody was told: details are missing, or the kind of security is in doubt
-    INSTRUCTED = "instructed"  # told, and not refused so far
+    INCOMPLETE = "incomplete"  # not sent: details are missing, or the kind of security is in doubt
+    INSTRUCTED = "instructed"  # sent, and not rejected so far
     REFUSED = "refused"  # rejected, refused by the network, or cancelled by the custodian alone
-    CANCELLING = "cancelling"  # to be taken back: the custodian has not confirmed that yet
+    CANCELLING = "cancelling"  # the custodian has not confirmed the cancellation yet
     CANCELLED = "cancelled"
-    KEPT = "kept"  # the custodian does not take it back: a person has to speak with it
+    KEPT = "kept"  # it cannot be cancelled: a person must contact the custodian
     SETTLED = "settled"  # in full
 
 
@@ -34,9 +34,9 @@ _REPLACEABLE = (Standing.INCOMPLETE, Standing.REFUSED, Standing.CANCELLED)
 
 @dataclass(frozen=True, slots=True)
 class Instructed:
-    """An instruction that a custodian was given, and how it stands.
+    """An earlier instruction to a custodian, with its summary status.
 
-    is_repairable: it is rejected, and the custodian may still carry it out.
+    is_repairable: it is rejected, but the custodian may still carry it out.
     """
 
     instruction: SettlementInstruction
@@ -47,9 +47,9 @@ class Instructed:
 def next_instruction(
     due: SettlementInstruction | None, before: Sequence[Instructed]
 ) -> SettlementInstruction | None:
-    """The message that is to go out now; None where there is nothing to say, or an answer to wait for.
+    """Return the instruction or cancellation to send now; None if none is due or a response is awaited.
 
-    due: what is agreed, as an instruction whatever its reference; None where nothing is agreed any more.
+    due: the agreed trade as an instruction, with any reference; None if nothing is agreed any more.
     before: all instructions of the fund, the latest last.
     """
     last = before[-1] if before else None
@@ -66,9 +66,9 @@ def next_instruction(
 def standing_of(
     instruction: SettlementInstruction, answers: Sequence[CustodianAnswer], *, is_taken_back: bool
 ) -> Standing:
-    """How an instruction stands by all that its custodian has answered, the latest last.
+    """Derive an instruction's summary status from its custodian's responses, the latest last.
 
-    is_taken_back: whether the custodian was told to cancel it.
+    is_taken_back: whether its cancellation was requested.
     """
     progress = progress_of(instruction, answers, is_taken_back=is_taken_back)
     return standing_at(progress, is_taken_back=is_taken_back)
@@ -87,7 +87,7 @@ def standing_at(progress: Progress, *, is_taken_back: bool) -> Standing:
 
 
 def _says_the_same(due: SettlementInstruction, told: SettlementInstruction) -> bool:
-    """Whether both are one instruction: a firm whose BIC is another since is still the same."""
+    """Return whether two instructions are equal, ignoring reference, quantity type and parties' ids."""
     sides = replace(due, owner=told.owner, counterparty=told.counterparty)
     return replace(sides, reference=told.reference, quantity_type=told.quantity_type) == told
 
@@ -98,6 +98,6 @@ def _numbered(due: SettlementInstruction, number: int) -> SettlementInstruction:
 
 
 def taking_back(told: SettlementInstruction) -> SettlementInstruction:
-    """The message that takes an instruction back."""
+    """Build the cancellation of an instruction."""
     name = cancellation_reference(told.reference)
     return replace(told, function=Function.CANCEL, reference=name, cancels=told.reference)

@@ -19,7 +19,7 @@ FACE_PRICE_MAX: Final = Decimal(2)
 
 
 class KindStatement(Term):
-    """What a message states about the kind of security."""
+    """The kind of security according to a message."""
 
     NONE = "none"
     UNITS = "units"
@@ -30,7 +30,7 @@ class KindStatement(Term):
 
 
 class KindDoubt(Term):
-    """Why an instruction is held."""
+    """The reason why an instruction is held over its quantity type."""
 
     UNSTATED = "unstated"  # there are signs of a bond, and neither message nor list tells the kind
     CONFLICT = "conflict"  # message and list disagree
@@ -95,7 +95,7 @@ DOUBTS: Mapping[KindDoubt, tuple[tuple[str, str], tuple[str, str]]] = MappingPro
 
 @dataclass(frozen=True, slots=True)
 class KindEvidence:
-    """What the messages of a trade state, for one of its sides.
+    """The evidence in a trade's messages about the kind of security, for one side.
 
     own: the firm's latest statement. percent_price: the highest price that it stated in percent, per unit.
     other_says_face: whether the counterparty's message names a face amount, as far as this node knows.

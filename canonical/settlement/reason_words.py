@@ -163,7 +163,7 @@ def cancellation_nak_in_words(nak: str) -> tuple[str, str]:
 
 
 def in_words(code: str, text: str) -> tuple[str, str]:
-    """A reason in English and Japanese; the custodian's own text where the code is not known."""
+    """Describe a reason code in English and Japanese; an unknown one by the custodian's own text."""
     if code == Marker.NAK:
         return f"SWIFT has refused the message ({text})", f"SWIFTが電文を拒否しました({text})"
     if code == Marker.PRECONFIRMED:

@@ -1,9 +1,9 @@
-"""Where an institution's securities settle by its book of standing details, and which entry is for a trade.
+"""Standing settlement instructions (SSIs), and the choice of the one that applies to a trade.
 
     chosen(details, traded) -> StandingDetail | None        raises TwoFitError, never guesses
 
-An entry is for all trades that its keys fit; a key that it does not have fits all. The one with more keys
-wins. Of those with the same keys the one that holds since the latest date counts.
+An SSI applies to all trades that match its keys; an omitted key matches any. The SSI with more keys wins.
+Among those with the same keys, the one with the latest effective date applies.
 """
 
 from collections.abc import Iterable
@@ -24,12 +24,11 @@ Keys = tuple[str | None, str | None, str | None, str | None]
 
 
 class StandingDetail(Canonical):
-    """An entry of the book.
+    """One standing settlement instruction (SSI).
 
-    account: the code of a fund. market: a country by its two letters, or the BIC of a place of settlement.
-    currency: that is paid. security: an ISIN, or how the ISINs of one kind of security begin. since: the
-    first settlement date that it is for. place, own: as a message would state them; without both, what the
-    book had for these keys has ended.
+    account: a fund's code. market: a two-letter country code, or the BIC of a place of settlement.
+    currency: of the payment. security: an ISIN or ISIN prefix. since: the first settlement date that it
+    covers. place, own: as in a message; without both, the entry ends the earlier SSI with these keys.
     """
 
     account: Code | None = None
@@ -42,17 +41,17 @@ class StandingDetail(Canonical):
 
     @property
     def keys(self) -> Keys:
-        """What a trade must have."""
+        """The account, market, currency and security that a trade must match."""
         return (self.account, self.market, self.currency, self.security)
 
     @property
     def is_end(self) -> bool:
-        """Whether nothing is there for these keys any more."""
+        """Whether this entry only ends the earlier SSI with the same keys."""
         return self.place is None and self.own is None
 
 
 class Traded(NamedTuple):
-    """What a fund's part is chosen for by. place: that its message names. isin: None where it has none."""
+    """The attributes of an allocation that select its SSI. place, isin: None if its message has none."""
 
     account: str
     currency: str
@@ -62,7 +61,7 @@ class Traded(NamedTuple):
 
 
 class TwoFitError(ValueError):
-    """Two entries fit a trade equally well."""
+    """Two SSIs match a trade equally well."""
 
     def __init__(self, one: StandingDetail, other: StandingDetail) -> None:
         super().__init__(f"{in_words(one)}, and {in_words(other)}")
@@ -70,7 +69,7 @@ class TwoFitError(ValueError):
 
 
 def chosen(details: Iterable[StandingDetail], traded: Traded) -> StandingDetail | None:
-    """The entry for a fund's part of a trade; None where the book has none. Raises TwoFitError."""
+    """Select the SSI for an allocation; None if none matches. Raises TwoFitError."""
     latest: dict[Keys, StandingDetail] = {}
     for one in details:
         if one.since <= traded.settles and _fits(one, traded):
@@ -86,7 +85,7 @@ def chosen(details: Iterable[StandingDetail], traded: Traded) -> StandingDetail 
 
 
 def in_words(detail: StandingDetail) -> str:
-    """What an entry is for, in a few words."""
+    """Describe an SSI by its keys and effective date."""
     names = ("account", "market", "currency", "security")
     keys = [f"{name} {key}" for name, key in zip(names, detail.keys, strict=True) if key is not None]
     return f"{', '.join(keys) or 'all trades'} since {detail.since}"
@@ -106,7 +105,7 @@ def _fits(one: StandingDetail, traded: Traded) -> bool:
 
 
 def _is_in(market: str, traded: Traded) -> bool:
-    """Whether a trade settles there: by the place that its message names, else by the security's country."""
+    """Return whether a trade settles in a market: by its stated place, else by the ISIN's country."""
     if len(market) > _COUNTRY_LETTERS:
         return traded.place is not None and is_same_place(market, traded.place)
     if traded.place is not None:
@@ -115,5 +114,5 @@ def _is_in(market: str, traded: Traded) -> bool:
 
 
 def is_same_place(one: str, other: str) -> bool:
-    """Whether two BICs name one depository: XXX stands for its head office."""
+    """Return whether two BICs are equal, ignoring the head office's branch code XXX."""
     return one.removesuffix("XXX") == other.removesuffix("XXX")

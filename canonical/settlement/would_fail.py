@@ -1,10 +1,10 @@
-"""What would keep an agreed trade from settling, so that the right side corrects it on the trade date.
+"""Finds what would make an agreed trade fail to settle, and which side must correct it.
 
-    knows_best(field) -> Role | None        the side whose detail it is; None where both must come to one
-    lacking(instruction)                    the details without which a custodian rejects it
-    who_acts(status) -> Turn                by what a custodian says of an instruction
+    knows_best(field) -> Role | None        the side that owns a detail; None if both must agree on it
+    lacking(instruction)                    the missing details for which a custodian would reject it
+    who_acts(status) -> Turn                the side that must act on a custodian's status
 
-Details are called as in canonical.market.DETAILS.
+Details are named as in canonical.market.DETAILS.
 """
 
 from canonical.base import Term
@@ -15,11 +15,11 @@ from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.participants import identify_agent
 
 DISPUTED = "undisputed_details"
-"""What an instruction lacks while the counterparty states its owner's details differently."""
+"""The item that `lacking` lists while the counterparty states the owner's details differently."""
 
 
 class Turn(Term):
-    """Who must act, from the side whose custodian has answered."""
+    """The party that must act, seen from the side whose custodian has responded."""
 
     NOBODY = "nobody"
     OURS = "ours"
@@ -34,18 +34,18 @@ _TELLING = (Stage.UNMATCHED, Stage.PENDING, Stage.FAILING)
 
 
 def knows_best(field: str) -> Role | None:
-    """The side that a detail belongs to.
+    """Return the side that owns a settlement detail; None if neither does.
 
-    The other side has it in its records, and corrects them; unless the owner's own details are wrong.
+    The counterparty corrects its records, unless the owner's own details are wrong.
     """
     return next((role for role in Role if field.startswith(f"{role.value}_")), None)
 
 
 def lacking(instruction: SettlementInstruction) -> tuple[str, ...]:
-    """What a custodian must know and is not told: the depository, and the other side's agent there.
+    """List the required details that an instruction lacks: depository, and counterparty's agent.
 
-    And which account of a broker's it is: an asset manager's own is that of the fund.
-    DISPUTED stands for all that `find_disputes` lists.
+    A broker must also state its account; an asset manager's is that of the fund. DISPUTED stands for all that
+    `find_disputes` lists.
     """
     other = Role.INVESTOR if instruction.role is Role.BROKER else Role.BROKER
     told = {
@@ -59,7 +59,7 @@ def lacking(instruction: SettlementInstruction) -> tuple[str, ...]:
 
 
 def who_acts(status: CustodianStatus) -> Turn:
-    """Who must act on what a custodian says; most of it needs nobody, such as waiting for the day."""
+    """Return who must act on a custodian's status; most statuses need no action."""
     if status.stage in (Stage.CANCEL_ASKED, Stage.CHANGE_ASKED):
         return Turn.OURS
     codes = {reason.code for reason in status.reasons}
