@@ -39,6 +39,7 @@ _WORDS = {
     "part": "parts of messages",
     "outbox": "entries to publish",
     "set_aside": "work that is set aside",
+    "lapsed_approval": "lapsed approvals",
     "flight": "block in flight",
     "second_flight": "second block in flight",
 }

@@ -137,7 +137,7 @@ def test_a_sealed_day_is_on_disk_under_its_name(tmp_path: Path, asked: list[Done
 
 
 ELSEWHERE = {
-    "adapters/durable_files.py": "put_in_place itself",
+    "adapters/durable_files.py": "replace_durably itself",
     "adapters/links/folder/files.py": "moves what clients have written, and syncs both folders",
     "adapters/links/fix/quickfix_config.py": "is made anew at each start",
     "node/inspection/heartbeat.py": "is made anew every few seconds",

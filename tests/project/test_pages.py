@@ -18,7 +18,7 @@ from scripts import difference_docs
 ROOT = Path(__file__).parent.parent.parent
 ARCHITECTURE = ROOT / "ARCHITECTURE.md"
 ALARMS = (ROOT / "docs" / "operators" / "alarms.md").read_text(encoding="utf-8")
-RAISING = {"raise_alarm", "tell_alarms"}
+RAISING = {"raise_alarm", "sync_alarms"}
 
 
 def test_every_room_has_its_row():
